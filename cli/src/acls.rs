@@ -50,7 +50,7 @@ enum Command {
     Remove(Selection),
 }
 
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 struct Resources {
     /// A topic, or * for all. Can be repeated.
     #[arg(long, value_name = "NAME")]
@@ -204,7 +204,11 @@ pub(crate) async fn acls(command: Acls) -> Result<(), Failure> {
     out.flush()
 }
 
-fn row(acl: &AclCreation) -> Value {
+pub(crate) async fn every(client: &mut Client) -> Result<Vec<AclCreation>, Failure> {
+    list(client, None, &Resources::default()).await
+}
+
+pub(crate) fn row(acl: &AclCreation) -> Value {
     fn name(known: Option<impl std::fmt::Debug>) -> String {
         known.map_or_else(|| "Unknown".to_owned(), |known| format!("{known:?}"))
     }

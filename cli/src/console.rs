@@ -3,9 +3,11 @@
 //! `server` takes requests, `guard` checks where they come from, and `routes` runs their handlers as the user's session.
 //! All of it runs on one thread.
 
+mod acls;
 mod actions;
 mod api;
 mod assets;
+mod broker;
 mod cache;
 mod connect;
 mod groups;
@@ -16,6 +18,7 @@ mod queues;
 mod records;
 mod routes;
 mod scan;
+mod search;
 mod server;
 mod sessions;
 mod survey;
@@ -46,6 +49,9 @@ pub(crate) struct Options {
     /// Address to serve the console on. An address other than loopback needs a login or --no-login.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:8080")]
     listen: String,
+    /// The name that the pages show for the cluster, such as production [default: the first bootstrap broker].
+    #[arg(long, value_name = "NAME")]
+    cluster_name: Option<String>,
     /// Reject every action that would change the cluster.
     #[arg(long)]
     read_only: bool,
@@ -207,7 +213,12 @@ async fn start(options: &Options) -> Result<server::Listening, String> {
         allowed_hosts: &options.allow_host,
         tls: options.tls_config.as_deref().map(server_tls).transpose()?,
     };
-    Console::bind(settings).await?.listen(&bootstrap, None)
+    let mut console = Console::bind(settings).await?;
+    console
+        .connector
+        .cluster_name
+        .clone_from(&options.cluster_name);
+    console.listen(&bootstrap, None)
 }
 
 /// Serves the console until the process gets SIGINT, SIGTERM or SIGHUP.

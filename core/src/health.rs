@@ -17,6 +17,10 @@ use crate::replica::{Partition, Replicas, Settings, State, Tiering};
 use crate::turn::Turn;
 use crate::wire::Str;
 
+/// The broker's release.
+#[doc(hidden)]
+pub const VERSION: &str = "highwater.status.version";
+
 /// The replicas that are online with known corruption, as `TOPIC-PARTITION`.
 pub const CORRUPT_REPLICAS: &str = "highwater.status.corrupt.replicas";
 
@@ -140,6 +144,7 @@ pub(crate) fn report(
             entries.extend(comparable.next().map(|_| "more".into()));
             entries
         }
+        VERSION => [env!("CARGO_PKG_VERSION").into()].into(),
         TOPIC_COUNT => [image.topics.len().to_string()].into(),
         TRANSACTION_COUNT => {
             let counts = transactions.ready().map(|one| one.state.all.len());

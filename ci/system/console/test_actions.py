@@ -61,6 +61,9 @@ def test_a_topic_is_created_written_changed_and_deleted(page, cli, topic):
     expect(dialog).to_contain_text("partitions: 2, records: 3")
     expect(dialog.get_by_role("button", name="Cancel")).to_be_focused()
     assert topic in cli.run("topics list")
+    dialog.get_by_label("to confirm").fill(topic[:-1])
+    expect(dialog.get_by_role("button", name="Delete topic")).to_be_disabled()
+    dialog.get_by_label("to confirm").fill(topic)
     press(page, "Delete topic")
     expect(page.get_by_role("heading", level=1)).to_have_text("Topics")
     eventually("the topic is gone", lambda: topic not in cli.run("topics list"))
@@ -83,6 +86,7 @@ def test_a_reset_sets_the_offsets_of_its_preview_and_a_group_is_deleted(page, cl
     expect(stat(page, "Lag")).to_have_text("1records")
     assert committed() == 5
     page.get_by_role("button", name="Delete").click()
+    page.get_by_label("to confirm").fill(topic)
     press(page, "Delete group")
     expect(page.get_by_role("heading", level=1)).to_have_text("Groups")
     assert topic not in cli.run("groups list")
@@ -104,6 +108,45 @@ def test_a_dead_letter_is_redriven_once(page, cli):
     assert cli.run("consume jobs --share jobs").split() == ["resize", "email", "poison"]
     page.get_by_role("button", name="Redrive").click()
     expect(page.get_by_role("dialog")).to_contain_text("0 to send")
+
+
+def test_a_queue_is_created_inspected_purged_and_deleted(page, cli, topic):
+    page.goto("/queues")
+    page.get_by_role("button", name="Create queue").click()
+    page.get_by_label("Name").fill(topic)
+    page.get_by_label("Backoff").fill("1h")
+    press(page, "Create")
+    expect(page.get_by_role("heading", level=1)).to_have_text(topic)
+    assert "3600000" in cli.run(f"configs show group {topic}")
+    cli.run(f"produce {topic}", shop.MARKUP.encode())
+    page.get_by_role("link", name="Jobs", exact=True).click()
+    expect(row(page, "Jobs", "0 @ 0")).to_contain_text(["waiting", shop.MARKUP])
+    for action, preview, outcome in ("Purge", "1 waiting jobs", "no unfinished jobs"), ("Delete", f"dlq.{topic}", "deleted queue"):
+        page.get_by_role("button", name=action).click()
+        expect(page.get_by_role("dialog")).to_contain_text(preview)
+        page.get_by_label("to confirm").fill(topic)
+        press(page, f"{action} queue")
+        expect(page.locator("body")).to_contain_text(outcome)
+    eventually("the topics are gone", lambda: topic not in cli.run("topics list"))
+
+
+def test_a_long_record_is_copied_downloaded_and_produced_again(page, cli, topic):
+    record = {"key_base64": "/wA=", "value": "long " * 2000, "headers": [{"name": "h", "value": None}], "partition": 1}
+    cli.run(f"topics create {topic} --partitions 3")
+    shop.produce(cli, topic, [record])
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    page.goto(f"/topic?name={topic}")
+    page.locator(".record summary").click()
+    page.get_by_role("button", name="Copy value").click()
+    expect(page.locator("#toast")).to_have_text("Copied the value.")
+    assert page.evaluate("navigator.clipboard.readText()") == record["value"]
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Download").click()
+    cli.run(f"produce {topic} --input json", download.value.path().read_bytes())
+    page.get_by_role("button", name="Produce again").click()
+    press(page, "Produce again")
+    expect(page.locator(".record")).to_have_count(3)
+    assert [{key: one[key] for key in record} for one in cli.json(f"consume {topic}")] == [record] * 3
 
 
 def test_a_console_that_stops_during_a_redrive_sends_nothing_twice(binary, cli, topic):
@@ -166,8 +209,9 @@ def test_a_preview_does_not_confirm_the_deletion_of_a_new_topic(console, cli, to
 
 
 def test_a_read_only_console_offers_no_action(binary, browser, cli):
-    with serve(binary, cli.bootstrap, "--read-only") as console, visit(browser, console) as page:
+    with serve(binary, cli.bootstrap, "--read-only", "--cluster-name", "staging") as console, visit(browser, console) as page:
         page.goto("/topic?name=orders&tab=configs")
         expect(row(page, "Configs", "retention.ms").first).to_be_visible()
         expect(page.get_by_role("button")).to_have_count(0)
         expect(page.get_by_role("banner")).to_contain_text("read-only")
+        expect(page.get_by_role("banner")).to_contain_text("staging")

@@ -1,5 +1,6 @@
 """What the console shows when brokers fail, and the consoles inside a node and a sandbox."""
 import re
+import signal
 
 from playwright.sync_api import expect
 
@@ -31,6 +32,20 @@ def test_a_broker_fails_and_returns(page, cluster, cli):
     cluster.nodes[1].start()
     expect(health).to_have_text("The cluster is healthy")
     expect(page.get_by_text("No reassignment is in progress")).to_be_visible()
+
+
+def test_the_health_is_unknown_while_the_cluster_hangs(binary, browser, nodes):
+    node = nodes()
+    with serve(binary, node.address, "--timeout", 60) as console, visit(browser, console) as page:
+        page.goto("/")
+        expect(page.locator("#health")).to_have_text("The cluster is healthy")
+        node.process.send_signal(signal.SIGSTOP)
+        try:
+            expect(page.locator("#health")).to_contain_text("health is unknown")
+            expect(stat(page, "Brokers up")).to_have_text("unknown")
+        finally:
+            node.process.send_signal(signal.SIGCONT)
+        expect(page.locator("#health")).to_have_text("The cluster is healthy")
 
 
 def test_an_unreachable_cluster_and_then_an_empty_one(binary, browser, nodes):

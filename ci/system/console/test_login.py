@@ -79,7 +79,7 @@ def test_a_user_without_a_right_can_neither_see_nor_change(page, browser, consol
 
         page.goto("/topics")
         log_in(page, "reader", "wrong")
-        expect(page.get_by_role("alert")).to_contain_text("SASL_AUTHENTICATION_FAILED")
+        expect(page.get_by_role("alert")).to_have_text("the user name, the password or the mechanism is wrong")
         log_in(page, "reader", PASSWORD)
         expect(page.locator("tbody td:first-child")).to_have_text(["public"])
         page.goto("/groups")
@@ -98,6 +98,7 @@ def test_a_user_without_a_right_can_neither_see_nor_change(page, browser, consol
     page.goto("/topic?name=public")
     expect(page.locator(".record .value")).to_have_text(["public record"])
     page.get_by_role("button", name="Delete").click()
+    page.get_by_label("to confirm").fill("public")
     page.get_by_role("button", name="Delete topic").click()
     expect(page.get_by_role("dialog")).to_contain_text("TOPIC_AUTHORIZATION_FAILED")
     assert "public" in admin("topics list")
@@ -119,6 +120,11 @@ def test_the_api_gives_a_user_only_their_rights(console, admin):
     denied = [
         reader.get("record", topic="secret", partition=0, offset=0),
         reader.post("records", topic="secret", search="record"),
+        reader.post("older-records", topic="secret"),
+        reader.post("produce-again", topic="secret", partition=0, offset=0),
+        reader.get("acls"),
+        reader.get("jobs", name="secret"),
+        *(reader.post(f"{action}-queue", name="secret") for action in ("create", "purge", "delete")),
         reader.post("create-topic", name="mine"),
         reader.post("produce", topic="public", record='{"value": "x"}'),
         reader.post("change-config", **unset, confirm=root.post("change-config", **unset).json["confirm"]),
@@ -130,6 +136,12 @@ def test_the_api_gives_a_user_only_their_rights(console, admin):
     for response in denied:
         assert response.status == 422 and "AUTHORIZATION_FAILED" in response.text, response.text
     assert [admin(command) for command in ("topics describe public secret", "topics list", "groups lag")] == before
+
+
+def test_an_administrator_lists_the_acls(page):
+    page.goto("/acls?q=reader")
+    log_in(page, "admin", "admin-secret")
+    expect(page.get_by_role("table", name="ACLs")).to_contain_text("User:readerAllowReadTopicpublic*")
 
 
 def test_nothing_works_without_a_session(console):

@@ -37,12 +37,42 @@ def test_following_shows_new_records(page, cli, topic):
 
 def test_a_search_stops_at_its_budget_and_continues(page, cli, topic):
     cli.run(f"produce {topic} --compression zstd", b"needle 1\n" + (b"x" * 999 + b"\n") * 1500 + b"needle 2\n")
-    page.goto(f"/topic?name={topic}&search=needle&budget=1MiB")
+    page.goto(f"/topic?name={topic}&search=needle&budget=1MiB&from=start")
     expect(page.get_by_text(re.compile("1.0 MiB. The byte budget is used up"))).to_be_visible()
     expect(page.locator(".record .value")).to_have_text(["needle 1"])
     page.get_by_role("button", name="Search further").click()
     expect(page.get_by_text(re.compile("Searched 1,502 records.*the end of the log"))).to_be_visible()
     expect(page.locator(".record .value")).to_have_text(["needle 1", "needle 2"])
+
+
+def test_older_records_follow_the_newest_and_a_search_begins_with_the_newest(page):
+    page.goto("/topic?name=orders")
+    page.get_by_role("button", name="Show older").click()
+    expect(page.locator(".record .key")).to_have_text([f"order-{n}" for n in range(299, 199, -1)])
+    page.goto("/topic?name=orders&search=ITEM-14")
+    expect(page.locator(".record .key")).to_have_text([f"order-{n}" for n in (*range(149, 139, -1), 14)])
+    expect(page.get_by_text("This is the start of the log.")).to_be_visible()
+
+
+def test_keys_and_values_are_shown_as_chosen(page, cli, topic):
+    shop.produce(cli, topic, [{"key_base64": "f/////////8=", "value": r'{"name": "Jos\u00e9"}'}])
+    page.goto(f"/topic?name={topic}&search=josé")
+    expect(page.locator(".record .value")).to_have_text('{"name": "José"}')
+    page.get_by_label("Keys as").select_option("integer")
+    page.get_by_label("Values as").select_option("uuid")
+    page.get_by_role("button", name="Show", exact=True).click()
+    expect(page.locator(".record .key")).to_have_text(str(2**63 - 1))
+    expect(page.locator(".record .value")).to_contain_text("no uuid 7b 22")
+
+
+def test_a_broker_shows_its_version_and_disk_and_configs_are_explained(page, cli):
+    page.goto("/broker?name=1")
+    expect(stat(page, "Version")).to_have_text(cli.json("version")[0]["version"])
+    expect(stat(page, "Leaders")).to_have_text(re.compile(r"^[1-9]"))
+    expect(page.get_by_role("table", name="Disks")).to_contain_text("iB")
+    expect(row(page, "Configs", "node.id").last).to_be_empty()
+    page.goto("/topic?name=orders&tab=configs")
+    expect(row(page, "Configs", "retention.ms")).to_contain_text([re.compile(r"retention.ms \w+ "), "1 d 0 h"])
 
 
 def test_a_tiered_topic_shows_its_remote_size_and_records(page, cli, topic):

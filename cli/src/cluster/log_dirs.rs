@@ -55,7 +55,7 @@ pub(crate) async fn read_of(
 }
 
 /// Returns the topic, partition and size of each replica in a directory. Copies that are being moved there are omitted.
-pub(super) fn replicas(
+pub(crate) fn replicas(
     directory: &DescribeLogDirsResult,
 ) -> impl Iterator<Item = (&str, i32, i64)> {
     directory.topics.iter().flat_map(|topic| {

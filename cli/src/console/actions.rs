@@ -7,13 +7,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use highwater::http::StatusCode;
-use highwater_client::{Client, Committed, Compression, When, partition_of};
+use highwater_client::{Client, Committed, Compression, Record, When, partition_of};
 use highwater_io_real::{clock, entropy, process};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
-use super::api::{ApiError, Outcome, PAGE_ROWS};
+use super::api::{ApiError, Outcome, PAGE_ROWS, position};
 use super::overview::call_sandbox;
+use super::records;
 use super::routes::Call;
 use super::scan::MAX_BATCH_BYTES;
 use super::topics::resource;
@@ -23,7 +24,6 @@ use crate::ops::configs::{self, DELETE, SET, effects};
 use crate::ops::reset::Effect;
 use crate::ops::{groups, lag, queues};
 use crate::out::{cell, collect_warnings, warn};
-use crate::position::position;
 use crate::topics::{self, Create};
 use crate::{record_json, text, time};
 
@@ -195,18 +195,52 @@ pub(super) async fn produce(Call { client, params, .. }: Call<'_>) -> Outcome {
         |key| partition_of(key, count),
     );
     let partition = partitions.get(index).copied().unwrap_or_default();
-    let mut producer = client.producer().await?;
-    let offset = client
-        .produce(
-            &mut producer,
-            (topic, partition),
-            &[record],
-            Compression::None,
-        )
-        .await?;
-    done(format!(
-        "stored the record in {topic}-{partition} at offset {}{caveat}",
-        cell(&json!(offset))
+    done(store(client, (topic, partition), record).await? + caveat)
+}
+
+/// Appends a copy of a record to its own partition. The page does not send the record, because it may have only a part.
+pub(super) async fn produce_again(
+    Call {
+        state,
+        client,
+        params,
+        ..
+    }: Call<'_>,
+) -> Outcome {
+    let topic = params.required("topic")?;
+    let id = client.topic(topic, false).await?.topic_id.to_string();
+    let (partition, mut record) = records::find(state, client, params).await?;
+    let Some(confirm) = params.get("confirm") else {
+        warn(
+            "every group reads the copy, and in a compacted topic it replaces the key's current value",
+        );
+        let summary = format!(
+            "record {} will be appended to {topic}-{partition} again, with the current time",
+            record.offset
+        );
+        return preview(summary, &[], &[], &id);
+    };
+    check_unchanged(confirm, &id)?;
+    record.timestamp = time::now();
+    done(store(client, (topic, partition), record).await?)
+}
+
+/// Writes a record, and returns a summary.
+async fn store(
+    client: &mut Client,
+    (topic, partition): (&str, i32),
+    record: Record,
+) -> Result<String, ApiError> {
+    let (mut producer, records) = (client.producer().await?, [record]);
+    let offset = client.produce(
+        &mut producer,
+        (topic, partition),
+        &records,
+        Compression::None,
+    );
+    let offset = cell(&json!(offset.await?));
+    Ok(format!(
+        "stored the record in {topic}-{partition} at offset {offset}"
     ))
 }
 
@@ -242,7 +276,7 @@ pub(super) async fn reset_offsets(Call { client, params, .. }: Call<'_>) -> Outc
         reset::run(client, &Reset::to_offsets(name, offsets, false)).await?;
         return done(format!("reset the offsets of group {name}"));
     }
-    let to = position(params.required("to")?).map_err(ApiError::invalid)?;
+    let to = position(params.required("to")?)?;
     let reset = Reset::preview(name, params.get("topic"), to).map_err(ApiError::invalid)?;
     let (before, after) = reset::run(client, &reset).await?;
     let summary = Effect::read(client, name, &before, &after)

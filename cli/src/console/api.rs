@@ -9,6 +9,7 @@ use highwater_core::ErrorCode;
 use serde_json::{Value, json};
 
 use crate::out::Failure;
+use crate::position::Position;
 use crate::web;
 
 pub(super) const PAGE_ROWS: usize = 50;
@@ -49,12 +50,30 @@ impl ApiError {
     }
 }
 
+/// Removes a last clause that recommends a command or an option, which the user of a page cannot type.
+fn without_command_hint(message: &str) -> &str {
+    match message.rsplit_once("; ") {
+        Some((cause, hint)) if hint.contains("highwater ") || hint.contains(" --") => cause,
+        _ => message,
+    }
+}
+
+pub(super) fn position(text: &str) -> Result<Position, ApiError> {
+    match text.trim().parse::<i64>() {
+        Ok(..0) => Err(ApiError::invalid("an offset cannot be negative")),
+        _ => crate::position::position(text).map_err(ApiError::invalid),
+    }
+}
+
 impl From<Error> for ApiError {
     fn from(error: Error) -> Self {
         let status = match error {
             Error::Unreachable { .. } | Error::Unanswered { .. } => StatusCode::SERVICE_UNAVAILABLE,
             _ if error.code() == Some(ErrorCode::SaslAuthenticationFailed.code()) => {
-                StatusCode::UNAUTHORIZED
+                return Self::new(
+                    StatusCode::UNAUTHORIZED,
+                    "the user name, the password or the mechanism is wrong",
+                );
             }
             _ => StatusCode::UNPROCESSABLE_ENTITY,
         };
@@ -65,7 +84,9 @@ impl From<Error> for ApiError {
 impl From<Failure> for ApiError {
     fn from(failure: Failure) -> Self {
         match failure {
-            Failure::Said(why) => Self::new(StatusCode::UNPROCESSABLE_ENTITY, why),
+            Failure::Said(why) => {
+                Self::new(StatusCode::UNPROCESSABLE_ENTITY, without_command_hint(&why))
+            }
             // The others concern standard output, which no handler uses.
             _ => Self::internal(),
         }
@@ -178,5 +199,15 @@ mod tests {
         assert_eq!(params("0").page("page", &items).unwrap().0.len(), PAGE_ROWS);
         assert!(params("1").page("page", &items[..0]).unwrap().0.is_empty());
         assert!(params("-1").page("page", &items).is_err());
+    }
+
+    #[test]
+    fn an_error_recommends_no_command() {
+        let failure = Failure::Said("there is no queue q; see `highwater queues list`".into());
+        assert_eq!(ApiError::from(failure).message, "there is no queue q");
+        assert_eq!(
+            without_command_hint("it has workers; stop them"),
+            "it has workers; stop them"
+        );
     }
 }

@@ -8,7 +8,8 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// The paths that `app.js` has a view for.
 const PAGES: &[&str] = &[
-    "/", "/topics", "/topic", "/groups", "/group", "/queues", "/queue", "/broker", "/faults",
+    "/", "/topics", "/topic", "/groups", "/group", "/queues", "/queue", "/broker", "/acls",
+    "/faults",
 ];
 
 macro_rules! assets {
@@ -18,13 +19,16 @@ macro_rules! assets {
 }
 
 const ASSETS: &[(&str, &str, &str)] = assets![
+    "acls.js": SCRIPT,
     "actions.js": SCRIPT,
     "api.js": SCRIPT,
     "app.js": SCRIPT,
+    "broker.js": SCRIPT,
     "chart.js": SCRIPT,
     "configs.js": SCRIPT,
     "dom.js": SCRIPT,
     "faults.js": SCRIPT,
+    "fields.js": SCRIPT,
     "format.js": SCRIPT,
     "groups.js": SCRIPT,
     "icon.svg": "image/svg+xml",

@@ -26,6 +26,7 @@ const MAX_IDLE_CLIENTS: usize = 4;
 pub(super) struct Connector {
     /// Empty until the console listens, because a node's port may be unknown before.
     pub(super) bootstrap: String,
+    pub(super) cluster_name: Option<String>,
     pub(super) timeout: Duration,
     /// What users can log in with. Empty if they do not log in.
     pub(super) mechanisms: Vec<Mechanism>,
@@ -58,6 +59,7 @@ impl Connector {
         }
         Ok(Self {
             bootstrap: String::new(),
+            cluster_name: None,
             timeout,
             mechanisms,
             client_id: config

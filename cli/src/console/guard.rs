@@ -5,6 +5,8 @@ use highwater::http::{HeaderMap, Method, Request};
 
 use crate::web;
 
+const PORT_MISSING: &str = "the Host header lacks the port of the Origin header: in nginx, use `proxy_set_header Host $http_host`";
+
 pub(super) struct Guard {
     names: Vec<String>,
     is_loopback: bool,
@@ -18,6 +20,22 @@ fn single<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
         .filter(|_| values.next().is_none())?
         .to_str()
         .ok()
+}
+
+fn check_origin(headers: &HeaderMap, host: &str) -> Result<(), &'static str> {
+    // The scheme can differ from the listener's, behind a proxy that terminates TLS.
+    let origin = single(headers, ORIGIN.as_str()).and_then(|origin| origin.split_once("://"));
+    match origin.map(|(_, authority)| authority) {
+        Some(authority) if authority.eq_ignore_ascii_case(host) => Ok(()),
+        // A proxy has dropped the port from Host. Only the browser knows whether the page came from the same port.
+        Some(authority) if web::host_name(authority).eq_ignore_ascii_case(host) => {
+            match single(headers, "sec-fetch-site") {
+                Some("same-origin") => Ok(()),
+                _ => Err(PORT_MISSING),
+            }
+        }
+        _ => Err("the Origin header names another site"),
+    }
 }
 
 impl Guard {
@@ -43,19 +61,14 @@ impl Guard {
         let headers = request.headers();
         let host = single(headers, HOST.as_str()).filter(|host| self.is_allowed(host));
         let host = host.ok_or("this Host is not allowed: use the console's address, or name the host with --allow-host")?;
-        if headers.contains_key(ORIGIN) {
-            // The scheme can differ from the listener's, behind a proxy that terminates TLS.
-            let origin =
-                single(headers, ORIGIN.as_str()).and_then(|origin| origin.split_once("://"));
-            if !origin.is_some_and(|(_, authority)| authority.eq_ignore_ascii_case(host)) {
-                return Err("the Origin header names another site");
-            }
+        // The static files are public, and without them the page could not show why the API rejects it.
+        let is_api = request.uri().path().starts_with("/api/");
+        if is_api && headers.contains_key(ORIGIN) {
+            check_origin(headers, host)?;
         }
         // A GET has no Origin. Links from other sites may lead to pages, but not to the API.
         let is_foreign = |site: &HeaderValue| site != "same-origin" && site != "none";
-        if request.uri().path().starts_with("/api/")
-            && headers.get("sec-fetch-site").is_some_and(is_foreign)
-        {
+        if is_api && headers.get("sec-fetch-site").is_some_and(is_foreign) {
             return Err("the request comes from another site");
         }
         // A form cannot send this type, and a script of another site needs a preflight, which the console does not grant.
@@ -90,6 +103,26 @@ mod tests {
             assert!(
                 !local.is_allowed(host) && !public.is_allowed(host),
                 "{host}"
+            );
+        }
+    }
+
+    #[test]
+    fn another_port_than_the_hosts_needs_the_browsers_confirmation() {
+        for (host, origin, site, is_accepted) in [
+            ("a", "https://a:8443", "same-origin", true),
+            ("a", "https://a:8443", "same-site", false),
+            ("a", "http://a:8443", "", false),
+            ("a:1", "https://a:8443", "same-origin", false),
+            ("a", "https://b:8443", "same-origin", false),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.insert(ORIGIN, HeaderValue::from_static(origin));
+            headers.insert("sec-fetch-site", HeaderValue::from_static(site));
+            assert_eq!(
+                check_origin(&headers, host).is_ok(),
+                is_accepted,
+                "{host} {origin} {site}"
             );
         }
     }

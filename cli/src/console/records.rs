@@ -9,11 +9,11 @@ use highwater_client::{Client, Header, Record, When};
 use highwater_core::Offset;
 use serde_json::{Value, json};
 
-use super::api::{ApiError, Outcome, PAGE_ROWS, Params};
-use super::routes::Call;
+use super::api::{ApiError, Outcome, PAGE_ROWS, Params, position};
+use super::routes::{Call, State};
 use super::scan::Scan;
 use crate::out::warn;
-use crate::position::{Position, position, resolve};
+use crate::position::{Position, resolve};
 use crate::{record_json, topics, units};
 
 const DEFAULT_BUDGET: u64 = 16 << 20;
@@ -136,13 +136,9 @@ pub(super) async fn read(
     let (topic, budget, needle) = (
         params.required("topic")?,
         budget(params)?,
-        params.get("search"),
+        params.get("search").map(str::to_lowercase),
     );
-    let from = params
-        .get("from")
-        .map(position)
-        .transpose()
-        .map_err(ApiError::invalid)?;
+    let from = params.get("from").map(position).transpose()?;
     let cursor = params.get("cursor").map(cursor).transpose()?;
     let keeps_newest =
         needle.is_none() && from == cursor.as_ref().map(|_| Position::When(When::End));
@@ -176,7 +172,7 @@ pub(super) async fn read(
     let mut scan = Scan::new(ranges.collect(), budget, |partition, record| {
         render(partition, record, LISTED_BYTES)
     });
-    (scan.keeps_newest, scan.needle) = (keeps_newest, needle);
+    (scan.keeps_newest, scan.needle) = (keeps_newest, needle.as_deref());
     let stopped = scan.run(client, topic).await?;
     // A partition without a leader keeps its place in the cursor.
     cursor.extend(
@@ -184,6 +180,56 @@ pub(super) async fn read(
             .iter()
             .map(|(partition, range)| (*partition, range.start)),
     );
+    let has_skipped =
+        has_skipped || is_continued && keeps_newest && scan.records > scan.found.len() as u64;
+    let mut page = page(scan, &cursor, hidden, stopped);
+    page["has_skipped"] = has_skipped.into();
+    Ok(page)
+}
+
+/// Returns the newest records before the cursor, or before the log end. They are in the same order as those of [`read`].
+pub(super) async fn read_older(
+    Call {
+        state,
+        client,
+        params,
+        ..
+    }: Call<'_>,
+) -> Outcome {
+    let (topic, budget) = (params.required("topic")?, budget(params)?);
+    let needle = params.get("search").map(str::to_lowercase);
+    let mut cursor = params
+        .get("cursor")
+        .map(cursor)
+        .transpose()?
+        .unwrap_or_default();
+    let permit = state.scans.try_acquire();
+    let _permit = permit.map_err(|_| ApiError::busy("searches in progress"))?;
+    let (mut ranges, hidden) = readable(client, params).await?;
+    for (partition, range) in &mut ranges {
+        range.end = cursor
+            .get(partition)
+            .map_or(range.end, |end| range.end.min(*end));
+    }
+    let mut scan = Scan::new(ranges, budget, |partition, record| {
+        render(partition, record, LISTED_BYTES)
+    });
+    scan.needle = needle.as_deref();
+    let stopped = scan.run_backwards(client, topic).await?;
+    cursor.extend(
+        scan.ranges
+            .iter()
+            .map(|(partition, range)| (*partition, range.end)),
+    );
+    Ok(page(scan, &cursor, hidden, stopped))
+}
+
+fn page(
+    scan: Scan<'_, Value>,
+    cursor: &BTreeMap<i32, Offset>,
+    hidden: i64,
+    stopped: Option<&str>,
+) -> Value {
     let cursor = cursor
         .iter()
         .map(|(partition, offset)| format!("{partition}:{offset}"));
@@ -191,8 +237,7 @@ pub(super) async fn read(
         .ranges
         .values()
         .map(|range| range.end.saturating_sub(range.start).max(0));
-    Ok(json!({
-        "has_skipped": has_skipped || is_continued && keeps_newest && scan.records > scan.found.len() as u64,
+    json!({
         "records": Value::from_iter(scan.found.into_values()),
         "cursor": Vec::from_iter(cursor).join(","),
         "offsets_left": left.fold(0, i64::saturating_add),
@@ -200,7 +245,7 @@ pub(super) async fn read(
         "stopped": stopped,
         "scanned_bytes": scan.bytes,
         "scanned_records": scan.records,
-    }))
+    })
 }
 
 pub(super) async fn one(
@@ -211,6 +256,16 @@ pub(super) async fn one(
         ..
     }: Call<'_>,
 ) -> Outcome {
+    let (partition, record) = find(state, client, params).await?;
+    Ok(render(partition, &record, SINGLE_BYTES))
+}
+
+/// Returns the record that the parameters `topic`, `partition` and `offset` name, with its partition.
+pub(super) async fn find(
+    state: &State,
+    client: &mut Client,
+    params: &Params,
+) -> Result<(i32, Record), ApiError> {
     let topic = params.required("topic")?;
     let (Some(partition), Some(offset @ 0..)) = (
         params.parsed("partition")?,
@@ -228,7 +283,7 @@ pub(super) async fn one(
         .into_iter()
         .map(|(partition, end)| (partition, offset..end.min(offset.saturating_add(1))));
     let mut scan = Scan::new(ranges.collect(), MAX_BUDGET, |partition, record| {
-        render(partition, record, SINGLE_BYTES)
+        (partition, record.clone())
     });
     let (stopped, warnings) = crate::out::collect_warnings(scan.run(client, topic)).await;
     stopped?;

@@ -15,7 +15,7 @@ use super::api::{ApiError, Outcome, Params};
 use super::connect::Connector;
 use super::server::json_response;
 use super::sessions::{self, Session, Sessions};
-use super::{actions, groups, overview, queues, records, topics};
+use super::{acls, actions, broker, groups, overview, queues, records, topics};
 use crate::out::collect_warnings;
 use crate::sandbox;
 
@@ -71,6 +71,8 @@ macro_rules! routes {
 const ROUTES: &[Route] = routes![
     View GET "/api/overview" [] => overview::overview,
     View GET "/api/sandbox" [] => overview::sandbox,
+    View GET "/api/broker" ["name"] => broker::describe,
+    View GET "/api/acls" ["q", "page"] => acls::list,
     View GET "/api/topics" ["q", "sort", "page", "internal"] => topics::list,
     View GET "/api/topic" ["name", "page"] => topics::describe,
     View GET "/api/configs" ["kind", "name"] => topics::configs,
@@ -80,10 +82,12 @@ const ROUTES: &[Route] = routes![
     View GET "/api/jobs" ["name"] => queues::jobs,
     // A cursor of many partitions is too long for a URL.
     View POST "/api/records" ["topic", "partition", "from", "cursor", "search", "budget"] => records::read,
+    View POST "/api/older-records" ["topic", "partition", "cursor", "search", "budget"] => records::read_older,
     Action POST "/api/create-topic" ["name", "partitions", "replicas", "configs"] => actions::create_topic,
     Action POST "/api/delete-topic" ["name", "confirm"] => actions::delete_topic,
     Action POST "/api/change-config" ["kind", "name", "config", "value", "unset", "confirm"] => actions::change_config,
     Action POST "/api/produce" ["topic", "partition", "record"] => actions::produce,
+    Action POST "/api/produce-again" ["topic", "partition", "offset", "confirm"] => actions::produce_again,
     Action POST "/api/reset-offsets" ["name", "topic", "to", "confirm"] => actions::reset_offsets,
     Action POST "/api/redrive" ["name", "skip_failed", "confirm"] => actions::redrive,
     Action POST "/api/delete-group" ["name", "confirm"] => actions::delete_group,
@@ -117,6 +121,7 @@ impl State {
             "mechanisms": Value::from_iter(mechanisms),
             "user": session.as_ref().and_then(|session| session.user.as_deref()),
             "bootstrap": session.as_ref().map(|_| &self.connector.bootstrap),
+            "cluster_name": session.as_ref().and(self.connector.cluster_name.as_ref()),
             "is_read_only": self.is_read_only,
             "is_sandbox": self.sandbox.is_some(),
         })

@@ -1,5 +1,7 @@
 //! Reads the partitions of a topic within a budget, and keeps one page of matching records in the order of their timestamps.
 
+mod backwards;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -7,9 +9,9 @@ use std::time::Duration;
 use highwater_client::{Client, Error, Fetched, Record};
 use highwater_core::{ErrorCode, Offset};
 use highwater_io_real::{clock, task};
-use serde_json::Value;
 
 use super::api::PAGE_ROWS;
+use super::search;
 use crate::out::warn;
 
 /// A batch that decompresses to more is unreadable.
@@ -27,18 +29,18 @@ const FETCH_WAIT: Duration = Duration::from_millis(500);
 /// The highest timestamp so far in the partition, the partition, and the offset. Each partition's records thus keep their order.
 type Rank = (i64, i32, Offset);
 
-pub(super) struct Scan<'a> {
+pub(super) struct Scan<'a, T> {
     /// What is left to read of each partition. Afterwards each start is the first offset that was neither returned nor ruled out.
     pub(super) ranges: BTreeMap<i32, Range<Offset>>,
-    pub(super) found: BTreeMap<Rank, Value>,
+    pub(super) found: BTreeMap<Rank, T>,
     pub(super) bytes: u64,
     pub(super) records: u64,
     pub(super) budget: u64,
     /// Keeps the last page of the ranges instead of the first.
     pub(super) keeps_newest: bool,
-    /// Only records with this text in their key, value or headers match.
+    /// Only records with this text in their key, value or headers match. It is in lower case.
     pub(super) needle: Option<&'a str>,
-    render: fn(i32, &Record) -> Value,
+    render: fn(i32, &Record) -> T,
     highest: BTreeMap<i32, i64>,
     /// The partitions that cannot contribute to this page any more.
     finished: BTreeSet<i32>,
@@ -55,11 +57,11 @@ fn parts(record: &Record) -> impl Iterator<Item = &[u8]> {
         .flatten()
 }
 
-impl Scan<'_> {
+impl<T> Scan<'_, T> {
     pub(super) fn new(
         ranges: BTreeMap<i32, Range<Offset>>,
         budget: u64,
-        render: fn(i32, &Record) -> Value,
+        render: fn(i32, &Record) -> T,
     ) -> Self {
         Self {
             ranges,
@@ -155,6 +157,16 @@ impl Scan<'_> {
         read.map(drop)
     }
 
+    /// Counts a record against the budget, and returns true if it matches.
+    fn examine(&mut self, record: &Record) -> bool {
+        self.records += 1;
+        // Empty records and headers take bytes too.
+        self.bytes += MIN_RECORD_BYTES + 2 * record.headers.len() as u64;
+        self.bytes += parts(record).map(|part| part.len() as u64).sum::<u64>();
+        self.needle
+            .is_none_or(|needle| parts(record).any(|part| search::contains(part, needle)))
+    }
+
     /// Returns false if the record belongs to a later page, as do all after it in its partition.
     fn visit(&mut self, partition: i32, record: &Record) -> bool {
         let highest = self.highest.entry(partition).or_insert(i64::MIN);
@@ -165,13 +177,7 @@ impl Scan<'_> {
             self.finished.insert(partition);
             return false;
         }
-        self.records += 1;
-        // Empty records and headers take bytes too.
-        self.bytes += MIN_RECORD_BYTES + 2 * record.headers.len() as u64;
-        self.bytes += parts(record).map(|part| part.len() as u64).sum::<u64>();
-        let is_match = self.needle.is_none_or(|needle| {
-            parts(record).any(|part| String::from_utf8_lossy(part).contains(needle))
-        });
+        let is_match = self.examine(record);
         if !is_match || is_full && self.keeps_newest && self.found.keys().next() > Some(&rank) {
             return true;
         }

@@ -216,6 +216,7 @@ fn a_read_only_console_rejects_every_action() {
         "reset-offsets",
         "redrive",
         "delete-group",
+        "produce-again",
         "create-queue",
         "purge-queue",
         "delete-queue",
@@ -361,4 +362,45 @@ fn previews_name_their_effects() {
     );
     let harmful = "configs append topic __consumer_offsets cleanup.policy=delete";
     node.fails(harmful, "", "--force");
+}
+
+#[test]
+fn paging_backwards_returns_each_record_once_and_newest_first() {
+    let node = Node::start("console-backwards");
+    node.ok("topics create t -p 2 -c max.message.bytes=400 -c retention.ms=-1");
+    // The timestamps of the partitions overlap, and are not in order.
+    let lines = (0..240).map(|n| {
+        json!({"value": format!("Value {n}"), "partition": n % 2, "timestamp": 1000 + n - n % 3 * 7}).to_string()
+    });
+    node.pipe("produce t -i json", Vec::from_iter(lines).join("\n"));
+    node.fails(
+        "produce t -k : --transactional-id x",
+        "k:aborted\n".repeat(60) + "bad",
+        "aborted",
+    );
+    node.wait_for("transactions list --state completeabort", "CompleteAbort");
+    let console = Console::start(&node, &[]);
+    for (search, budget) in [("", ""), ("", "500"), ("value 1", ""), ("value 1", "1")] {
+        let mut params = json!({"topic": "t", "search": search, "budget": budget});
+        let mut seen = Vec::<usize>::new();
+        loop {
+            let page = console.post("older-records", &params).1;
+            for record in page["records"].as_array().unwrap().iter().rev() {
+                seen.push(record["value"].as_str().unwrap()[6..].parse().unwrap());
+            }
+            if page["offsets_left"] == "0" {
+                break;
+            }
+            assert_ne!(params["cursor"], page["cursor"]);
+            params["cursor"] = page["cursor"].clone();
+        }
+        let mut expected = Vec::from_iter(
+            (0..240)
+                .rev()
+                .filter(|n| format!("value {n}").contains(search)),
+        );
+        seen.sort_by_key(|n| n % 2);
+        expected.sort_by_key(|n| n % 2);
+        assert_eq!(seen, expected, "{params}");
+    }
 }

@@ -33,13 +33,23 @@ function outcome(response) {
   ];
 }
 
-/** Opens a dialog that posts `params(values of its fields)` to `route`. With `confirmLabel` it shows a preview first. */
-function ask({ title, route, fields = [], params = (values) => values, label = "Preview", confirmLabel, previewsAtOnce, onDone = refreshAll }) {
+/**
+ * Opens a dialog that posts `params(values of its fields)` to `route`. With `confirmLabel` it shows a preview first, and with `typedName`
+ * the user must type that name to confirm.
+ */
+function ask({ title, route, fields = [], params = (values) => values, label = "Preview", confirmLabel, typedName, previewsAtOnce, onDone = refreshAll }) {
   const result = h("div", { "aria-live": "polite" });
   const submit = h("button", { class: "primary" }, label);
   const cancel = h("button", { type: "button", onclick: () => dialog.close() }, "Cancel");
   const controls = h("fieldset", {}, fields);
   let confirm = null;
+  // The name is typed as it is shown, with its control characters escaped.
+  const isBlocked = () => confirm != null && typedName != null && typed.value.trim() !== printable(typedName).trim();
+  const ontype = (event) => {
+    event.stopPropagation();
+    submit.disabled = controls.disabled || isBlocked();
+  };
+  const typed = input(null, { oninput: ontype });
   const setConfirm = (value) => {
     confirm = value;
     submit.textContent = value == null ? label : confirmLabel;
@@ -53,7 +63,7 @@ function ask({ title, route, fields = [], params = (values) => values, label = "
     cancel.disabled = confirm != null || !confirmLabel;
     try {
       const response = await post(route, { ...params(values), confirm });
-      result.replaceChildren(h("div", {}, outcome(response)));
+      result.replaceChildren(h("div", {}, outcome(response), typedName && response.confirm != null && field(["Type ", name(typedName), " to confirm"], typed)));
       setConfirm(response.confirm);
       if (confirm == null) finish(response, values);
     } catch (error) {
@@ -61,7 +71,8 @@ function ask({ title, route, fields = [], params = (values) => values, label = "
       if (!dialog.open) toast(error.message);
       setConfirm(null);
     }
-    submit.disabled = controls.disabled = cancel.disabled = false;
+    controls.disabled = cancel.disabled = false;
+    submit.disabled = isBlocked();
     // A second Enter must not confirm what the user has not read.
     (confirm == null && submit.isConnected ? submit : cancel).focus();
   };
@@ -81,6 +92,7 @@ function ask({ title, route, fields = [], params = (values) => values, label = "
   // A preview is only good for the values that it was made with.
   const oninput = () => {
     setConfirm(null);
+    submit.disabled = false;
     result.replaceChildren();
   };
   const form = h("form", { onsubmit, oninput }, h("h2", { id: "dialog-title" }, title), controls, result, h("div", { class: "buttons" }, cancel, submit));
@@ -141,6 +153,7 @@ export function purgeQueue(name) {
     fields: [checkbox("Only the finished jobs, to free their disk space", { name: "finished", value: "true" })],
     params: (values) => ({ name, ...values }),
     confirmLabel: "Purge queue",
+    typedName: name,
     previewsAtOnce: true,
   });
 }
@@ -151,6 +164,7 @@ export function remove(kind, name) {
     route: `delete-${kind}`,
     params: () => ({ name }),
     confirmLabel: `Delete ${kind}`,
+    typedName: name,
     previewsAtOnce: true,
     onDone: () => navigate(`/${kind}s`),
   });
@@ -191,6 +205,17 @@ export function produce(topic) {
       field("Partition", input("partition", { type: "number", min: 0, placeholder: "By the key's hash" }), hashHint),
     ],
     params,
+    onDone: () => navigate(`/topic${query({ name: topic })}`),
+  });
+}
+
+export function produceAgain(topic, { partition, offset }) {
+  ask({
+    title: "Produce the record again",
+    route: "produce-again",
+    params: () => ({ topic, partition, offset }),
+    confirmLabel: "Produce again",
+    previewsAtOnce: true,
     onDone: () => navigate(`/topic${query({ name: topic })}`),
   });
 }

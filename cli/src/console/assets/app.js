@@ -1,6 +1,7 @@
 // The frame of every page: the navigation, the theme and the login. Each view is a function from the URL's parameters to elements.
+import { acls } from "./acls.js";
 import { failure, get, post, session } from "./api.js";
-import { broker } from "./configs.js";
+import { broker } from "./broker.js";
 import { badge, currentParams, empty, field, h, heading, name, navigate, select } from "./dom.js";
 import { faults } from "./faults.js";
 import { group, groups, queues } from "./groups.js";
@@ -17,6 +18,7 @@ const VIEWS = new Map([
   ["/group", [group, "/groups"]],
   ["/queues", [queues, "/queues"]],
   ["/queue", [group, "/queues"]],
+  ["/acls", [acls, "/acls"]],
   ["/faults", [faults, "/faults"]],
 ]);
 const NEEDS_NAME = [broker, topic, group];
@@ -32,7 +34,7 @@ function applyTheme() {
 }
 
 function header(current) {
-  const entries = [["/", "Overview"], ["/topics", "Topics"], ["/groups", "Groups"], ["/queues", "Queues"]];
+  const entries = [["/", "Overview"], ["/topics", "Topics"], ["/groups", "Groups"], ["/queues", "Queues"], ["/acls", "ACLs"]];
   if (session.is_sandbox) entries.push(["/faults", "Faults"]);
   const entry = ([href, label]) => h("a", { href, "aria-current": href === current && "page" }, label);
   const onchange = ({ target }) => {
@@ -42,6 +44,7 @@ function header(current) {
   const themes = [["system", "System theme"], ["light", "Light"], ["dark", "Dark"]];
   return [
     h("a", { class: "brand", href: "/" }, h("img", { src: "/assets/icon.svg", alt: "" }), "Highwater"),
+    h("span", { class: "cluster" }, session.bootstrap && name(session.cluster_name ?? session.bootstrap.split(",")[0])),
     h("nav", { "aria-label": "Main" }, !session.needs_login && entries.map(entry)),
     h(
       "div",

@@ -6,8 +6,8 @@ import { configs } from "./configs.js";
 import {
   badge, currentParams, empty, filterBox, h, heading, link, name, notice, numberColumn, pager, section, select, setsParam, stats, table, tabs,
 } from "./dom.js";
+import { short } from "./fields.js";
 import { bounded, count, duration } from "./format.js";
-import { short } from "./records.js";
 
 const TYPES = [["", "All types"], "classic", "consumer", "share", "streams"];
 
@@ -116,7 +116,7 @@ function deadLetters(data) {
   if (data.is_dead_letter_topic_missing) {
     return section("Dead letters", notice("bad", null, `The topic ${data.dead_letter_topic} does not exist, so failed jobs stay pending.`));
   }
-  const waiting = `. Waiting for a redrive: ${count(data.waiting_dead_letters) ?? "unknown"}.`;
+  const waiting = `. Waiting there: ${count(data.waiting_dead_letters) ?? "unknown"}.`;
   const topic = link("/topic", { name: data.dead_letter_topic });
   const button = actionButton("Redrive…", () => redrive(data.group));
   return section("Dead letters", h("div", { class: "toolbar" }, h("span", {}, "Records that fail too often go to ", topic, waiting), button));

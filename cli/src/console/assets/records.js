@@ -1,60 +1,73 @@
 // Browses, follows and searches the records of a topic.
+import { actionButton, produceAgain, toast } from "./actions.js";
 import { failure, get, post, repeat, warnings } from "./api.js";
-import { badge, empty, field, h, link, name, navigate, notice, query, select } from "./dom.js";
-import { bytes, count, hex, hexDump, indentJson, printable, time } from "./format.js";
+import { badge, currentParams, empty, field, h, link, navigate, notice, query, select } from "./dom.js";
+import { FORMS, full, read, short } from "./fields.js";
+import { bytes, count, hex, time } from "./format.js";
 
 const FOLLOW_MS = 1000;
 const MAX_SHOWN = 500;
-const PREVIEW_CHARACTERS = 200;
 const BUDGETS = ["1MiB", "16MiB", "64MiB", "256MiB"];
 const STOPS = { budget: "The byte budget is used up.", time: "The time limit is reached.", error: "A partition could not be read." };
 
-/** Returns the bytes of a field as a binary string, or null if they are text. Valid UTF-8 with control characters is binary too. */
-function binaryOf(object, key) {
-  if (object[`${key}_base64`] != null) return atob(object[`${key}_base64`]);
-  if (!/[\0-\x08\x0e-\x1f]/.test(object[key] ?? "")) return null;
-  return Array.from(new TextEncoder().encode(object[key]), (byte) => String.fromCharCode(byte)).join("");
+/** Returns the record with all its bytes, because a list has only the first ones. */
+async function whole(topic, record) {
+  const found = record.is_shortened ? await get("record", { topic, partition: record.partition, offset: record.offset }) : record;
+  if (found.is_shortened) throw new Error("The record is larger than 1 MiB. `highwater consume` prints all of it.");
+  return found;
 }
 
-export function short(object, key, ifNull) {
-  const binary = binaryOf(object, key);
-  if (binary != null) return [badge("", "binary"), " ", hex(binary.slice(0, PREVIEW_CHARACTERS / 3))];
-  if (object[key] == null) return ifNull;
-  return object[key] === "" ? badge("", "empty") : name(object[key].slice(0, PREVIEW_CHARACTERS).replace(/\s+/g, " "));
+async function copy(topic, record) {
+  if (!navigator.clipboard) throw new Error("The browser allows copying only over HTTPS or on localhost.");
+  const { text, binary } = read(await whole(topic, record), "value", currentParams().values);
+  await navigator.clipboard.writeText(text ?? hex(binary));
+  toast("Copied the value.");
 }
 
-function full(object, key) {
-  const binary = binaryOf(object, key);
-  if (binary != null) return h("pre", { class: "dump" }, hexDump(binary));
-  if (object[key] == null) return h("p", { class: "muted" }, "null");
-  return h("pre", {}, printable(indentJson(object[key]) ?? object[key], "\n\t"));
+/** Saves the record in the form of `produce --input json`. Its integers are written by hand, so that they stay exact. */
+async function download(topic, record) {
+  const { partition, offset, timestamp, key, key_base64, value, value_base64, headers } = await whole(topic, record);
+  const rest = JSON.stringify({ topic, key, key_base64, value, value_base64, headers }).slice(1);
+  const href = URL.createObjectURL(new Blob([`{"partition":${partition},"offset":${offset},"timestamp":${timestamp},${rest}\n`]));
+  h("a", { href, download: `${topic}-${partition}-${offset}.json` }).click();
+  URL.revokeObjectURL(href);
 }
 
 function content(topic, record, isSingle) {
   const { partition, offset, headers } = record;
+  const { keys, values } = currentParams();
+  const button = (label, act) => h("button", { class: "small", onclick: () => act(topic, record).catch((error) => toast(error.message)) }, label);
   const header = (one) => h("tr", {}, h("th", { scope: "row" }, short(one, "name")), h("td", {}, full(one, "value")));
   const shortened = isSingle ? "Only the first MiB is shown. `highwater consume` prints all of it." : "This record is shortened here.";
   return h(
     "div",
     { class: "content" },
     h("h3", {}, "Key"),
-    full(record, "key"),
+    full(record, "key", keys),
     h("h3", {}, "Value", record.value_bytes && ` (${bytes(record.value_bytes)})`),
-    full(record, "value"),
+    full(record, "value", values),
     headers.length > 0 && [h("h3", {}, "Headers"), h("table", { "aria-label": "Headers" }, h("tbody", {}, headers.map(header)))],
     record.is_shortened && notice("warn", null, shortened),
-    !isSingle && link("/topic", { name: topic, partition, offset }, "Open this record"),
+    h(
+      "div",
+      { class: "buttons" },
+      record.value_bytes != null && button("Copy value", copy),
+      button("Download", download),
+      actionButton("Produce again…", () => produceAgain(topic, record), { class: "small" }),
+      !isSingle && link("/topic", { name: topic, partition, offset, keys, values }, "Open this record"),
+    ),
   );
 }
 
 function entry(topic, record, isSingle = false) {
+  const { keys, values } = currentParams();
   const summary = h(
     "summary",
     {},
     h("span", { class: "position" }, `${record.partition} @ ${record.offset}`),
     h("span", { class: "muted" }, time(record.timestamp)),
-    h("span", { class: "key" }, short(record, "key", h("span", { class: "muted" }, "no key"))),
-    h("span", { class: "value" }, short(record, "value", badge("warn", "tombstone"))),
+    h("span", { class: "key" }, short(record, "key", h("span", { class: "muted" }, "no key"), keys)),
+    h("span", { class: "value" }, short(record, "value", badge("warn", "tombstone"), values)),
   );
   const details = h("details", { class: "record", open: isSingle }, summary);
   details.addEventListener("toggle", () => details.append(content(topic, record, isSingle)), { once: true });
@@ -75,7 +88,9 @@ function controls(params) {
     field("Contains", h("input", { type: "search", name: "search", value: params.search, placeholder: "Text in a key, value or header" })),
     field("From", h("input", from)),
     field("Partition", h("input", { type: "number", min: 0, name: "partition", value: params.partition, placeholder: "All" })),
-    field("Budget", select({ name: "budget" }, BUDGETS, params.budget ?? "16MiB")),
+    field("Read at most", select({ name: "budget" }, BUDGETS, params.budget ?? "16MiB")),
+    field("Keys as", select({ name: "keys" }, FORMS, params.keys)),
+    field("Values as", select({ name: "values" }, FORMS, params.values)),
     h("button", { class: "primary" }, "Show"),
     h("button", { type: "button", onclick: follow }, params.follow ? "Stop following" : "Follow"),
   );
@@ -112,15 +127,16 @@ function follow({ name: topic, partition, search, budget }) {
 
 function browse({ name: topic, partition, search, budget, from }) {
   const [[element, list], status] = [recordList(), h("div", { role: "status" })];
-  const isNewest = !from && !search;
+  const isNewest = !from;
   const scanned = { bytes: 0n, records: 0n };
   const summary = (data) => {
     const shown = list.children.length;
     const hidden = uncommitted(data);
-    if (isNewest && data.stopped) return notice("warn", null, `${STOPS[data.stopped]} Newer records may be missing: show more, or choose a partition.`);
-    if (isNewest && !shown) return empty("There are no recent records.", hidden || 'Produce one, follow the topic, or set "From" to see older ones.');
-    if (isNewest) return h("p", { class: "muted" }, `The newest ${shown} records. Set "From" to see older ones. ${hidden}`);
-    const end = data.offsets_left === "0" ? hidden || "This is the end of the log." : `${count(data.offsets_left)} offsets are left.`;
+    const isDone = data.offsets_left === "0";
+    if (isNewest && isDone && !shown && !search && !data.warnings.length) return empty("There are no records.", hidden || "Produce one, or follow the topic.");
+    const left = `${count(data.offsets_left)} offsets are left.`;
+    const older = `Newest first. ${isDone ? "This is the start of the log." : left} ${hidden}`;
+    const end = isNewest ? older : isDone ? hidden || "This is the end of the log." : left;
     const searched = search ? `Searched ${count(scanned.records)} records, ${bytes(scanned.bytes)}.` : "";
     return h("p", { class: "muted" }, `Records shown: ${shown}. ${searched} ${STOPS[data.stopped] ?? ""} ${end}`);
   };
@@ -129,15 +145,14 @@ function browse({ name: topic, partition, search, budget, from }) {
     more.onclick = null;
     status.replaceChildren(h("p", { class: "muted", "aria-busy": "true" }, "Reading…"));
     try {
-      const data = await post("records", { topic, partition, search, budget, cursor, from });
+      const data = await post(isNewest ? "older-records" : "records", { topic, partition, search, budget, cursor, from: from || null });
       const entries = data.records.map((record) => entry(topic, record));
-      if (isNewest) list.prepend(...entries.reverse());
-      else list.append(...entries);
-      while (list.children.length > MAX_SHOWN) (isNewest ? list.lastChild : list.firstChild).remove();
+      list.append(...(isNewest ? entries.reverse() : entries));
+      while (list.children.length > MAX_SHOWN) list.firstChild.remove();
       scanned.bytes += BigInt(data.scanned_bytes);
       scanned.records += BigInt(data.scanned_records);
       status.replaceChildren(summary(data), warnings(data));
-      Object.assign(more, { hidden: data.offsets_left === "0", textContent: search ? "Search further" : "Show more" });
+      Object.assign(more, { hidden: data.offsets_left === "0", textContent: search ? "Search further" : isNewest ? "Show older" : "Show more" });
       cursor = data.cursor;
     } catch (error) {
       status.replaceChildren(failure(error));
