@@ -101,7 +101,7 @@ impl Connection {
         limit: Duration,
         tls: Option<&Tls>,
     ) -> io::Result<Self> {
-        Self::open_at(address, address, client_id, limit, tls).await
+        Box::pin(Self::open_at(address, address, client_id, limit, tls)).await
     }
 
     /// Connects to `resolved`, which is one address of the host in `address`. TLS verifies the name in `address`.

@@ -144,15 +144,15 @@ impl KafkaConsumer {
     /// If the consumer belongs to a group, or the offset is negative.
     pub fn assign(&mut self, topic: &str, partition: i32, offset: Offset) -> Result<(), Error> {
         self.background.shared.update(|state| {
-if state.member.is_some() {
-let why = "the group assigns this consumer's partitions: see KafkaConsumer::without_group";
-return Err(Error::Missing(why.to_owned()));
-}
-state.assignment.insert(topic, partition, offset)?;
-// A fetch from the old position may have failed. Any other error occurs again.
-state.error = None;
-Ok(())
-})?;
+            if state.member.is_some() {
+                let why = "the group assigns the partitions: see KafkaConsumer::without_group";
+                return Err(Error::Missing(why.to_owned()));
+            }
+            state.assignment.insert(topic, partition, offset)?;
+            // A fetch from the old position may have failed. Any other error occurs again.
+            state.error = None;
+            Ok(())
+        })?;
         let key = (topic.to_owned(), partition);
         if let Err(index) = self.partitions.binary_search(&key) {
             self.partitions.insert(index, key);

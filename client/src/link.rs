@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,15 +46,19 @@ impl Link {
         timeout: Duration,
         security: &ClientSecurity,
     ) -> Result<Self, Error> {
-        let resolved = addresses::resolve(address, timeout).await;
-        let resolved = resolved.map_err(|why| unreachable_at(address, why))?;
-        let attempts = resolved
-            .iter()
-            .map(|one| Self::negotiate(address, one, client_id, timeout, security));
-        let attempts = Vec::from_iter(attempts);
-        let mut link = addresses::first_success(attempts).await?;
-        link.authenticate().await?;
-        Ok(link)
+        // With its type erased, this adds no depth to the callers' futures, which could exceed the compiler's recursion limit.
+        let connect: Pin<Box<dyn Future<Output = _> + Send>> = Box::pin(async {
+            let resolved = addresses::resolve(address, timeout).await;
+            let resolved = resolved.map_err(|why| unreachable_at(address, why))?;
+            let attempts = resolved
+                .iter()
+                .map(|one| Self::negotiate(address, one, client_id, timeout, security));
+            let attempts = Vec::from_iter(attempts);
+            let mut link = addresses::first_success(attempts).await?;
+            link.authenticate().await?;
+            Ok(link)
+        });
+        connect.await
     }
 
     async fn negotiate(
@@ -166,7 +171,10 @@ impl Link {
         if !wait.is_zero() {
             clock::sleep(wait).await;
         }
-        self.authenticate().await?;
+        if self.login.is_some() {
+            // Boxed, as in `open`.
+            Box::pin(self.authenticate()).await?;
+        }
         version::<R>(self.versions.get(&R::API_KEY).copied())
     }
 

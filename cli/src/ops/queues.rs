@@ -112,7 +112,8 @@ pub(crate) async fn effect_of_deleting_group(client: &mut Client, group: &str) -
             "the topic and the configs of queue {group} stay, so its next worker gets every finished job again"
         ),
         _ => format!(
-            "the configs of {group} stay, and by its share.auto.offset.reset the next member gets finished records again or skips the backlog"
+            "the configs of {group} stay, and by its share.auto.offset.reset the next member gets finished records again \
+             or skips the backlog"
         ),
     })
 }
@@ -135,7 +136,8 @@ pub(crate) async fn effects_of_deleting_topic(client: &mut Client, topic: &str) 
         let waiting = count_waiting(client, &group, topic).await;
         let waiting = waiting.unwrap_or_else(|_| Figure::unknown());
         effects.push(format!(
-            "this deletes the dead letters of queue {group} (waiting: {waiting}), and its failed jobs then stay pending until the topic exists again"
+            "this deletes the dead letters of queue {group} (waiting: {waiting}), and its failed jobs then stay pending \
+             until the topic exists again"
         ));
     }
     effects
