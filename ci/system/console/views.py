@@ -44,7 +44,8 @@ def topics(page: Page, replicas: int) -> None:
 def lagging_group(page: Page) -> None:
     page.goto("/groups")
     minutes = re.compile(r"1\d min \d+ s")
-    expect(page.locator("tbody tr").first.locator("td")).to_have_text(["billing", "classic", "stopped", "orders", "270", minutes, "stopped"])
+    billing = ["billing", "classic", "stopped", "orders", "270", minutes, "stopped"]
+    expect(page.locator("tbody tr").first.locator("td")).to_have_text(billing)
     expect(row(page, "Groups", "audit")).to_contain_text(["audit", "0", "0 s", "caught up"])
     page.get_by_role("link", name="billing").click()
     expect(stat(page, "Lag")).to_contain_text("270")
