@@ -18,6 +18,7 @@ mod queues;
 mod records;
 mod routes;
 mod scan;
+mod schemas;
 mod search;
 mod server;
 mod sessions;
@@ -36,8 +37,10 @@ use serde_json::json;
 
 use crate::out::{Failure, warn};
 use crate::reach::{ConfigFile, Reach};
+use crate::schema::Registry;
 use connect::Connector;
 use guard::Guard;
+use schemas::{SchemaOptions, Schemas};
 
 /// The `--timeout` of a console inside a node or a sandbox, whose brokers are near.
 const EMBEDDED_TIMEOUT: Duration = Duration::from_secs(5);
@@ -65,6 +68,8 @@ pub(crate) struct Options {
     /// Serve HTTPS with the ssl.keystore.* keys in this properties file.
     #[arg(long, value_name = "FILE")]
     tls_config: Option<PathBuf>,
+    #[command(flatten)]
+    schemas: SchemaOptions,
 }
 
 /// The options of a console inside a node or a sandbox.
@@ -107,6 +112,16 @@ struct Settings<'a> {
 }
 
 impl Console {
+    /// Decodes records with a registry that needs no login.
+    pub(crate) fn use_registry(&mut self, url: &str) -> Result<(), String> {
+        self.connector.schemas.registry = Some(Registry::new(
+            url,
+            &ConfigFile::default(),
+            EMBEDDED_TIMEOUT,
+        )?);
+        Ok(())
+    }
+
     async fn bind(settings: Settings<'_>) -> Result<Self, String> {
         let Settings {
             listen,
@@ -218,6 +233,7 @@ async fn start(options: &Options) -> Result<server::Listening, String> {
         .connector
         .cluster_name
         .clone_from(&options.cluster_name);
+    console.connector.schemas = Schemas::new(&options.schemas, &options.reach)?;
     console.listen(&bootstrap, None)
 }
 

@@ -23,6 +23,7 @@ mod recover;
 #[cfg(test)]
 mod reference;
 mod sandbox;
+mod schema;
 mod start;
 mod test;
 mod text;

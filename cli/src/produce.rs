@@ -3,6 +3,7 @@
 mod input;
 mod layout;
 mod lines;
+mod schemas;
 mod sender;
 
 use std::path::PathBuf;
@@ -49,6 +50,8 @@ pub(crate) struct Produce {
     /// How long the transaction may stay open before the coordinator aborts it.
     #[arg(long, value_name = "DURATION", value_parser = time::duration, default_value = "5m", requires = "transactional_id")]
     transaction_timeout: Duration,
+    #[command(flatten)]
+    schemas: schemas::Schemas,
 }
 
 /// The options that turn bytes into records.
@@ -168,8 +171,12 @@ pub(crate) async fn produce(command: Produce) -> Result<(), Failure> {
     command.check()?;
     // Before the topic is created, so that a mistyped file name changes nothing.
     let sources = input::open(&command.input)?;
+    let encoders = command
+        .schemas
+        .encoders(&command.topic, &command.reach)
+        .map_err(Failure::Said)?;
     let mut sender = Sender::connect(&command).await?;
-    let records = input::read(command.input.clone(), sources);
+    let records = input::read(command.input.clone(), sources, encoders);
     let sent = match command.transactional_id {
         None => sender.send_all(records).await,
         Some(_) => tokio::select! {

@@ -6,6 +6,7 @@ use std::ffi::OsString;
 use std::future::Future;
 use std::net::Ipv6Addr;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::Args;
@@ -73,6 +74,9 @@ pub(crate) struct Reach {
         help_heading = "Common options"
     )]
     output: Format,
+    /// The file is read once, because it may be a pipe.
+    #[arg(skip)]
+    config_file: OnceLock<Result<ConfigFile, String>>,
 }
 
 impl Reach {
@@ -99,7 +103,7 @@ impl Reach {
         self.client_with(&self.config()?)
     }
 
-    /// Returns a client for the result of [`Self::config`]. The file is not read again, because it may be a pipe.
+    /// Returns a client for the result of [`Self::config`].
     pub(crate) fn client_with(&self, config: &Config) -> Result<Client, Failure> {
         let mut client = Client::new(&config.bootstrap_servers, &config.client_id, self.timeout())?;
         client.set_security(config.security.clone());
@@ -110,7 +114,9 @@ impl Reach {
     }
 
     pub(crate) fn command_config(&self) -> Result<ConfigFile, String> {
-        ConfigFile::read(self.command_config.as_deref())
+        self.config_file
+            .get_or_init(|| ConfigFile::read(self.command_config.as_deref()))
+            .clone()
     }
 
     /// Returns the bootstrap brokers as `HOST:PORT,...`.
@@ -148,6 +154,13 @@ impl Reach {
 pub(crate) struct ConfigFile {
     pub(crate) name: String,
     pub(crate) pairs: BTreeMap<String, String>,
+}
+
+/// Shows only the name, because the file has passwords.
+impl std::fmt::Debug for ConfigFile {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.name)
+    }
 }
 
 impl ConfigFile {

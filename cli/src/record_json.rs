@@ -60,6 +60,10 @@ pub(crate) fn parse(json: Value, timestamp: i64) -> Result<(Record, Option<i32>)
     let Value::Object(mut object) = json else {
         return Err(r#"expected a JSON object such as {"key":"k","value":"v"}"#.to_owned());
     };
+    // `consume` derives these from the bytes, and a copy keeps the bytes.
+    for derived in ["key_decoded", "key_error", "value_decoded", "value_error"] {
+        object.remove(derived);
+    }
     check_fields(&object, &FIELDS)?;
     let timestamp = match &object.remove("timestamp").unwrap_or_default() {
         Value::Null => timestamp,

@@ -1,6 +1,7 @@
 //! `highwater sandbox`: a throwaway cluster in this process.
 
 pub(crate) mod http;
+mod registry;
 mod routes;
 mod schedule;
 
@@ -35,6 +36,9 @@ pub(crate) struct Options {
     /// Port of the HTTP API. By default the kernel picks a free port.
     #[arg(long, value_name = "PORT")]
     api_port: Option<u16>,
+    /// Port of the schema registry. By default the kernel picks a free port.
+    #[arg(long, value_name = "PORT")]
+    registry_port: Option<u16>,
     /// Inject faults on a schedule: all, or a comma-separated list of kill, partition, isolate, delay, move-leader, move-coordinator,
     /// drop-produce and drop-commit.
     #[arg(long, value_name = "LIST", group = "schedule")]
@@ -128,19 +132,25 @@ pub(crate) fn sandbox(options: Options) -> Result<(), Failure> {
     })
 }
 
-/// Prints the addresses, and serves the HTTP API and the console until a listener breaks.
+/// Prints the addresses, and serves the HTTP API, the schema registry and the console until a listener breaks.
 async fn serve(
     options: &Options,
     sandbox: &Arc<Sandbox>,
     faults: &Arc<Faults>,
     seed: Option<u64>,
-    console: Option<Console>,
+    mut console: Option<Console>,
 ) -> Result<(), Failure> {
     let failed = |error| Failure::Said(format!("cannot serve the HTTP API: {error}"));
-    let address = format!("127.0.0.1:{}", options.api_port.unwrap_or(0));
-    let bound = net::bind(&address).await.map_err(failed)?;
-    let address = bound.local_addr().map_err(failed)?;
-    let listener = bound.listen().map_err(failed)?;
+    let (address, listener) = listen(options.api_port).await.map_err(failed)?;
+    let registry_failed =
+        |error| Failure::Said(format!("cannot serve the schema registry: {error}"));
+    let (registry_address, registry) = listen(options.registry_port)
+        .await
+        .map_err(registry_failed)?;
+    let registry_url = format!("http://{registry_address}");
+    if let Some(console) = &mut console {
+        console.use_registry(&registry_url).map_err(Failure::Said)?;
+    }
     let (target, faults) = (Arc::clone(sandbox), Arc::clone(faults));
     let handler: http::Handler =
         Arc::new(move |request| routes::respond(&target, &faults, request));
@@ -148,25 +158,42 @@ async fn serve(
         .map(|console| console.listen(&sandbox.bootstrap_servers(), Some(Arc::clone(&handler))));
     let console = console.transpose().map_err(Failure::Said)?;
     let url = console.as_ref().map(|console| console.url.as_str());
-    announce(Out::new(options.output), sandbox, address, url, seed)?;
+    announce(
+        Out::new(options.output),
+        sandbox,
+        address,
+        &registry_url,
+        url,
+        seed,
+    )?;
     tokio::select! {
         biased;
         error = http::serve(listener, handler) => Err(failed(error)),
+        error = registry::serve(registry) => Err(registry_failed(error)),
         Some(why) = async { Some(console?.serve().await) } => Err(Failure::Said(why)),
     }
+}
+
+async fn listen(port: Option<u16>) -> std::io::Result<(SocketAddr, net::Listener)> {
+    let bound = net::bind(&format!("127.0.0.1:{}", port.unwrap_or(0))).await?;
+    Ok((bound.local_addr()?, bound.listen()?))
 }
 
 fn announce(
     mut out: Out,
     sandbox: &Sandbox,
     api: SocketAddr,
+    registry: &str,
     console: Option<&str>,
     seed: Option<u64>,
 ) -> Result<(), Failure> {
     let (bootstrap, api) = (sandbox.bootstrap_servers(), format!("http://{api}"));
     let directory = sandbox.directory().to_string_lossy();
     if out.is_json() {
-        out.json(&json!({"bootstrap": bootstrap, "api": api, "console": console, "directory": directory, "seed": seed}))?;
+        out.json(
+            &json!({"bootstrap": bootstrap, "api": api, "registry": registry, "console": console,
+            "directory": directory, "seed": seed}),
+        )?;
     } else {
         out.text(&format!("bootstrap  {bootstrap}"))?;
         out.text(&format!("api        {api}"))?;
@@ -177,6 +204,7 @@ fn announce(
         if let Some(seed) = seed {
             out.text(&format!("seed       {seed}"))?;
         }
+        out.text(&format!("registry   {registry}"))?;
     }
     out.flush()
 }

@@ -1,4 +1,4 @@
-//! Parses what the sandbox's API and the console both take from a request.
+//! The parts of URLs and requests that the sandbox, the console and the registry client share.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -13,7 +13,20 @@ pub(crate) fn query(text: Option<&str>) -> Result<Vec<(String, String)>, &'stati
     pairs.ok_or("the query string is not percent-encoded UTF-8")
 }
 
-fn percent_decode(text: &str) -> Option<String> {
+/// Encodes one segment of a path.
+pub(crate) fn percent_encode(text: &str) -> String {
+    let is_relative = matches!(text, "." | "..");
+    let encode = |byte: u8| {
+        if !is_relative && (byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
+            char::from(byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
+    };
+    text.bytes().map(encode).collect()
+}
+
+pub(crate) fn percent_decode(text: &str) -> Option<String> {
     let mut decoded = Vec::new();
     let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {

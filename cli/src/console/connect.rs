@@ -8,6 +8,7 @@ use highwater_client::{Client, ClientSecurity, Error};
 use highwater_io_real::clock;
 use highwater_security::sasl::{Login, Mechanism};
 
+use super::schemas::Schemas;
 use crate::reach::ConfigFile;
 
 /// A page should report an outage rather than wait it out. Actions retry for the whole timeout.
@@ -27,6 +28,7 @@ pub(super) struct Connector {
     /// Empty until the console listens, because a node's port may be unknown before.
     pub(super) bootstrap: String,
     pub(super) cluster_name: Option<String>,
+    pub(super) schemas: Schemas,
     pub(super) timeout: Duration,
     /// What users can log in with. Empty if they do not log in.
     pub(super) mechanisms: Vec<Mechanism>,
@@ -60,6 +62,7 @@ impl Connector {
         Ok(Self {
             bootstrap: String::new(),
             cluster_name: None,
+            schemas: Schemas::default(),
             timeout,
             mechanisms,
             client_id: config

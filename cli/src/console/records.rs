@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::api::{ApiError, Outcome, PAGE_ROWS, Params, position};
 use super::routes::{Call, State};
 use super::scan::Scan;
+use super::schemas::Decoding;
 use crate::out::warn;
 use crate::position::{Position, resolve};
 use crate::{record_json, topics, units};
@@ -169,9 +170,8 @@ pub(super) async fn read(
         has_skipped |= is_continued && newest > next;
         (partition, next.max(newest)..end)
     });
-    let mut scan = Scan::new(ranges.collect(), budget, |partition, record| {
-        render(partition, record, LISTED_BYTES)
-    });
+    let decoding = state.connector.schemas.decoding(topic);
+    let mut scan = list_scan(ranges.collect(), budget, &decoding);
     (scan.keeps_newest, scan.needle) = (keeps_newest, needle.as_deref());
     let stopped = scan.run(client, topic).await?;
     // A partition without a leader keeps its place in the cursor.
@@ -211,9 +211,8 @@ pub(super) async fn read_older(
             .get(partition)
             .map_or(range.end, |end| range.end.min(*end));
     }
-    let mut scan = Scan::new(ranges, budget, |partition, record| {
-        render(partition, record, LISTED_BYTES)
-    });
+    let decoding = state.connector.schemas.decoding(topic);
+    let mut scan = list_scan(ranges, budget, &decoding);
     scan.needle = needle.as_deref();
     let stopped = scan.run_backwards(client, topic).await?;
     cursor.extend(
@@ -222,6 +221,22 @@ pub(super) async fn read_older(
             .map(|(partition, range)| (*partition, range.end)),
     );
     Ok(page(scan, &cursor, hidden, stopped))
+}
+
+fn list_scan(
+    ranges: BTreeMap<i32, Range<Offset>>,
+    budget: u64,
+    decoding: &Decoding,
+) -> Scan<'_, Value> {
+    let mut scan = Scan::new(ranges, budget, |partition, record| {
+        decoding.annotate(
+            render(partition, record, LISTED_BYTES),
+            record,
+            LISTED_BYTES,
+        )
+    });
+    scan.decoding = Some(decoding);
+    scan
 }
 
 fn page(
@@ -257,7 +272,13 @@ pub(super) async fn one(
     }: Call<'_>,
 ) -> Outcome {
     let (partition, record) = find(state, client, params).await?;
-    Ok(render(partition, &record, SINGLE_BYTES))
+    let decoding = state.connector.schemas.decoding(params.required("topic")?);
+    decoding.load_for(&record).await;
+    Ok(decoding.annotate(
+        render(partition, &record, SINGLE_BYTES),
+        &record,
+        SINGLE_BYTES,
+    ))
 }
 
 /// Returns the record that the parameters `topic`, `partition` and `offset` name, with its partition.

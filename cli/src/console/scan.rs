@@ -11,6 +11,7 @@ use highwater_core::{ErrorCode, Offset};
 use highwater_io_real::{clock, task};
 
 use super::api::PAGE_ROWS;
+use super::schemas::Decoding;
 use super::search;
 use crate::out::warn;
 
@@ -18,7 +19,7 @@ use crate::out::warn;
 pub(super) const MAX_BATCH_BYTES: usize = 64 << 20;
 
 const MIN_RECORD_BYTES: u64 = 7;
-const MAX_TIME: Duration = Duration::from_secs(10);
+pub(super) const MAX_TIME: Duration = Duration::from_secs(10);
 
 /// The size of one fetch. A page needs little of each partition, and a search needs all.
 const BROWSE_FETCH_BYTES: u64 = 32 << 10;
@@ -28,6 +29,8 @@ const FETCH_WAIT: Duration = Duration::from_millis(500);
 
 /// The highest timestamp so far in the partition, the partition, and the offset. Each partition's records thus keep their order.
 type Rank = (i64, i32, Offset);
+
+type Render<'a, T> = Box<dyn Fn(i32, &Record) -> T + 'a>;
 
 pub(super) struct Scan<'a, T> {
     /// What is left to read of each partition. Afterwards each start is the first offset that was neither returned nor ruled out.
@@ -40,7 +43,8 @@ pub(super) struct Scan<'a, T> {
     pub(super) keeps_newest: bool,
     /// Only records with this text in their key, value or headers match. It is in lower case.
     pub(super) needle: Option<&'a str>,
-    render: fn(i32, &Record) -> T,
+    pub(super) decoding: Option<&'a Decoding>,
+    render: Render<'a, T>,
     highest: BTreeMap<i32, i64>,
     /// The partitions that cannot contribute to this page any more.
     finished: BTreeSet<i32>,
@@ -57,11 +61,11 @@ fn parts(record: &Record) -> impl Iterator<Item = &[u8]> {
         .flatten()
 }
 
-impl<T> Scan<'_, T> {
+impl<'a, T> Scan<'a, T> {
     pub(super) fn new(
         ranges: BTreeMap<i32, Range<Offset>>,
         budget: u64,
-        render: fn(i32, &Record) -> T,
+        render: impl Fn(i32, &Record) -> T + 'a,
     ) -> Self {
         Self {
             ranges,
@@ -71,7 +75,8 @@ impl<T> Scan<'_, T> {
             budget,
             keeps_newest: false,
             needle: None,
-            render,
+            decoding: None,
+            render: Box::new(render),
             highest: BTreeMap::new(),
             finished: BTreeSet::new(),
         }
@@ -109,6 +114,11 @@ impl<T> Scan<'_, T> {
                 let fetched = client
                     .fetch_partition((topic, partition), offset, max_bytes, FETCH_WAIT)
                     .await;
+                if let (Some(decoding), Ok(Some(fetched))) = (self.decoding, &fetched) {
+                    decoding
+                        .load(fetched, self.ranges[&partition].clone())
+                        .await;
+                }
                 match fetched
                     .and_then(|fetched| fetched.map_or(Ok(()), |fetched| self.take(&fetched)))
                 {
@@ -163,8 +173,12 @@ impl<T> Scan<'_, T> {
         // Empty records and headers take bytes too.
         self.bytes += MIN_RECORD_BYTES + 2 * record.headers.len() as u64;
         self.bytes += parts(record).map(|part| part.len() as u64).sum::<u64>();
-        self.needle
-            .is_none_or(|needle| parts(record).any(|part| search::contains(part, needle)))
+        let Some(needle) = self.needle else {
+            return true;
+        };
+        let mut texts = self.decoding.into_iter().flat_map(|one| one.texts(record));
+        parts(record).any(|part| search::contains(part, needle))
+            || texts.any(|text| search::contains(text.as_bytes(), needle))
     }
 
     /// Returns false if the record belongs to a later page, as do all after it in its partition.

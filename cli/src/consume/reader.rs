@@ -213,7 +213,7 @@ impl<'a> Reader<'a> {
             let key = (record.topic.clone(), record.partition);
             if self.ends.get(&key).is_none_or(|end| record.offset < *end) {
                 printed.insert(key, record.offset + 1);
-                self.printer.print(record, None);
+                self.printer.print(record, None).await?;
                 self.remaining -= 1;
             }
         }

@@ -135,7 +135,8 @@ impl Worker {
             }
             for shared in &records[printed..] {
                 self.printer
-                    .print(shared.record.clone(), Some(shared.delivery_count));
+                    .print(shared.record.clone(), Some(shared.delivery_count))
+                    .await?;
             }
             printed = records.len();
             self.flush_and_renew(&mut records).await?;

@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 use super::lines::Lines;
 use super::{Input, InputFormat};
 use crate::out::{Failure, warn};
+use crate::schema::Encoder;
 use crate::{record_json, text, time};
 
 /// How many records are read ahead of the broker.
@@ -55,7 +56,7 @@ pub(super) fn open(input: &Input) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Starts to read on a separate thread, because a read from a terminal or a pipe blocks.
-pub(super) fn read(input: Input, paths: Vec<PathBuf>) -> Entries {
+pub(super) fn read(input: Input, paths: Vec<PathBuf>, encoders: Vec<Encoder>) -> Entries {
     if input.file.is_empty() && input.format == InputFormat::Lines && std::io::stdin().is_terminal()
     {
         eprintln!("Type one record per line. Press Ctrl-D to finish.");
@@ -70,6 +71,7 @@ pub(super) fn read(input: Input, paths: Vec<PathBuf>) -> Entries {
             };
             let mut parser = Parser {
                 input: &input,
+                encoders: &encoders,
                 sender: &sender,
                 origin: Origin { source, line: 1 },
                 has_warned_of_seconds: false,
@@ -85,6 +87,7 @@ pub(super) fn read(input: Input, paths: Vec<PathBuf>) -> Entries {
 
 struct Parser<'a> {
     input: &'a Input,
+    encoders: &'a [Encoder],
     sender: &'a mpsc::Sender<Result<Entry, String>>,
     origin: Origin,
     has_warned_of_seconds: bool,
@@ -115,6 +118,19 @@ impl Parser<'_> {
             warn(
                 "the input looks like the output of `consume -o json`, and each line is stored as a value; use --input json to copy the records",
             );
+        }
+        // A blank line is not JSON, but an option can make it a tombstone.
+        let may_be_null = self.input.tombstone
+            || self
+                .input
+                .null_marker
+                .as_ref()
+                .is_some_and(|marker| line == marker);
+        if self.encoders.iter().any(Encoder::is_for_values)
+            && !may_be_null
+            && line.trim_ascii().is_empty()
+        {
+            return Ok(());
         }
         let Some(separator) = &self.input.key_separator else {
             return self.emit(plain(None, line), None);
@@ -211,6 +227,9 @@ impl Parser<'_> {
             value: Some(value.clone().into()),
         });
         record.headers.extend(headers);
+        for encoder in self.encoders {
+            encoder.encode(&mut record)?;
+        }
         let entry = Entry {
             record,
             partition,

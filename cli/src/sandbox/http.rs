@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::web;
 
-const LIMITS: Limits = Limits {
+pub(super) const LIMITS: Limits = Limits {
     max_connections: 32,
     is_evicting: false,
     max_head_bytes: 8 << 10,
@@ -94,24 +94,23 @@ fn encode(
     response
 }
 
-fn parse(request: &http::Request) -> Result<Request, Response> {
+pub(super) fn check_origin(request: &http::Request) -> Result<(), &'static str> {
     let headers = request.headers();
     // A browser sends Origin with every POST. A page that has pointed its own host name at 127.0.0.1 sends that name as Host.
     if headers.contains_key(ORIGIN) {
-        return Err(Response::error(
-            StatusCode::FORBIDDEN,
-            "requests from web pages are not allowed: remove the Origin header",
-        ));
+        return Err("requests from web pages are not allowed: remove the Origin header");
     }
     let is_loopback = |host: &HeaderValue| host.to_str().is_ok_and(web::is_loopback);
     if !headers.contains_key(HOST) || !headers.get_all(HOST).iter().all(is_loopback) {
-        return Err(Response::error(
-            StatusCode::FORBIDDEN,
-            "the Host header must be localhost or a loopback address",
-        ));
+        return Err("the Host header must be localhost or a loopback address");
     }
+    Ok(())
+}
+
+fn parse(request: &http::Request) -> Result<Request, Response> {
+    check_origin(request).map_err(|why| Response::error(StatusCode::FORBIDDEN, why))?;
     // Ignoring a body would silently ignore the arguments in it.
-    if request.body().is_none() || headers.contains_key(TRANSFER_ENCODING) {
+    if request.body().is_none() || request.headers().contains_key(TRANSFER_ENCODING) {
         return Err(Response::error(
             StatusCode::BAD_REQUEST,
             "the request must have no body: use the query string, as in /kill?node=2",

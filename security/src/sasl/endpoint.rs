@@ -1,17 +1,16 @@
 //! The identity provider's endpoints: `file:`, `http:` and `https:` URLs. Every call blocks.
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 use crate::jaas::Entry;
 use crate::keys::{ConfigError, Keys, Secret};
-use crate::tls::{https_roots, ring_provider};
+use crate::tls::{agent, https_roots};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_BYTES: u64 = 1 << 20;
@@ -57,21 +56,7 @@ impl Endpoint {
             }
             _ => return Err(keys.error(key, "must begin with https://, http:// or file:")),
         };
-        let roots = Vec::from_iter(
-            roots
-                .iter()
-                .map(|der| Certificate::from_der(der).to_owned()),
-        );
-        let tls = TlsConfig::builder()
-            .unversioned_rustls_crypto_provider(Arc::new(ring_provider()))
-            .root_certs(RootCerts::new_with_certs(&roots));
-        // A redirect could lead from HTTPS to HTTP. Java ignores the proxy variables too.
-        let config = ureq::Agent::config_builder()
-            .tls_config(tls.build())
-            .timeout_global(Some(TIMEOUT))
-            .max_redirects(0)
-            .proxy(None);
-        Ok(Self::Http(url.to_owned(), config.build().into()))
+        Ok(Self::Http(url.to_owned(), agent(&roots, None, TIMEOUT)))
     }
 
     pub(super) fn get(&self) -> io::Result<String> {

@@ -7,6 +7,8 @@ mod config;
 #[cfg(feature = "tls")]
 mod ec_key;
 #[cfg(feature = "tls")]
+mod https;
+#[cfg(feature = "tls")]
 mod session;
 #[cfg(feature = "tls")]
 mod stores;
@@ -21,7 +23,10 @@ use std::io;
 cfg_select! {
     feature = "tls" => {
         pub use config::Tls;
-        pub(crate) use config::{https_roots, ring_provider};
+        pub(crate) use config::https_roots;
+        pub(crate) use https::agent;
+        #[doc(hidden)]
+        pub use https::http_agent;
         use session::Session;
     }
     _ => {

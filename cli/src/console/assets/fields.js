@@ -29,10 +29,11 @@ function unescaped(text) {
 
 /** Returns `text` or `binary`, or neither for null, and a `label` if the form is not plain text. */
 export function read(object, key, form) {
+  if (!form && object[`${key}_decoded`] != null) return { text: unescaped(object[`${key}_decoded`]) };
   if (!form && object[key] != null && !CONTROLS.test(object[key])) return { text: unescaped(object[key]) };
   const binary = binaryOf(object, key);
   if (binary == null) return {};
-  if (!READERS.has(form)) return { binary, label: "binary" };
+  if (!READERS.has(form)) return { binary, label: !form && object[`${key}_error`] ? "not decoded" : "binary" };
   const text = READERS.get(form)(new DataView(Uint8Array.from(binary, (c) => c.charCodeAt(0)).buffer), binary);
   return text == null ? { binary, label: `no ${form}` } : { text };
 }

@@ -38,13 +38,17 @@ function content(topic, record, isSingle) {
   const { keys, values } = currentParams();
   const button = (label, act) => h("button", { class: "small", onclick: () => act(topic, record).catch((error) => toast(error.message)) }, label);
   const header = (one) => h("tr", {}, h("th", { scope: "row" }, short(one, "name")), h("td", {}, full(one, "value")));
+  const format = (part) => record[`${part}_format`] && [" ", badge("", record[`${part}_format`])];
+  const reason = (part) => record[`${part}_error`] && notice("warn", `The ${part} cannot be decoded`, record[`${part}_error`]);
   const shortened = isSingle ? "Only the first MiB is shown. `highwater consume` prints all of it." : "This record is shortened here.";
   return h(
     "div",
     { class: "content" },
-    h("h3", {}, "Key"),
+    h("h3", {}, "Key", format("key")),
+    reason("key"),
     full(record, "key", keys),
-    h("h3", {}, "Value", record.value_bytes && ` (${bytes(record.value_bytes)})`),
+    h("h3", {}, "Value", record.value_bytes && ` (${bytes(record.value_bytes)})`, format("value")),
+    reason("value"),
     full(record, "value", values),
     headers.length > 0 && [h("h3", {}, "Headers"), h("table", { "aria-label": "Headers" }, h("tbody", {}, headers.map(header)))],
     record.is_shortened && notice("warn", null, shortened),

@@ -117,6 +117,9 @@ impl<T> Scan<'_, T> {
                 next = header.base_offset.clamp(range.start, next);
                 window.start = next;
             }
+            if let Some(decoding) = self.decoding {
+                decoding.load(&fetched, next..range.end).await;
+            }
             let before = self.bytes;
             let visit = |record: Record| {
                 window.timestamp.get_or_insert(record.timestamp);
