@@ -117,9 +117,12 @@ pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
 
 async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     let listing = groups::list(client).await?;
-    let rows = Vec::from_iter(listing.groups.iter().map(|group| {
-        json!({"group": group.name, "state": group.state, "type": group.kind, "is_stopped": group.is_stopped()})
-    }));
+    let rows = Vec::from_iter(
+        listing
+            .groups
+            .iter()
+            .map(|group| json!({"group": group.name, "state": group.state, "type": group.kind})),
+    );
     if rows.is_empty() && listing.is_complete && !out.is_json() {
         return out
             .line("no consumer groups; create one with: highwater consume TOPIC --group NAME");
