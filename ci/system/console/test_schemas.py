@@ -11,7 +11,6 @@ import threading
 import pytest
 from playwright.sync_api import expect
 
-from support import cargo
 from support.cache import python
 from support.cli import Cli
 from support.console import Console, serve, visit
@@ -96,11 +95,9 @@ def test_the_console_decodes_searches_and_explains(browser, cli, sandbox):
         page.locator(".record summary").first.click()
         expect(page.locator(".record pre").first).to_contain_text('"id": 9223372036854775807')
         expect(page.locator(".record pre").first).to_contain_text("Zoë <b>")
-        page.screenshot(path=cargo.TARGET / "console" / "decoded-wide-light.png", full_page=True)
         page.goto("/topic?name=mixed&partition=0&offset=0")
         expect(page.get_by_text("schema 999: the registry has no")).to_be_visible()
         expect(page.locator(".dump")).to_contain_text("03 e7 ff")
-        page.screenshot(path=cargo.TARGET / "console" / "not-decoded-wide-light.png")
 
 
 def test_schema_files(binary, cli, tmp_path):

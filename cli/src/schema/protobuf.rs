@@ -96,11 +96,34 @@ impl Protobuf {
     }
 
     pub(super) fn encode(&self, indexes: &[usize], json: &str) -> Result<Vec<u8>, String> {
-        let json = &mut serde_json::Deserializer::from_str(json);
-        let mut message = DynamicMessage::deserialize(self.message(indexes)?, json)
+        let parser = &mut serde_json::Deserializer::from_str(json);
+        let mut message = DynamicMessage::deserialize(self.message(indexes)?, parser)
             .map_err(|error| error.to_string())?;
+        // The library reads 9007199254740993.0 as a double, and would store the rounded integer. Only an integer field rejects a fraction.
+        let mut probe = serde_json::from_str(json).map_err(|error| error.to_string())?;
+        if replace_large_doubles(&mut probe) > 0
+            && DynamicMessage::deserialize(message.descriptor(), probe).is_err()
+        {
+            return Err(
+                "a large integer must be in range, and have no point or exponent".to_owned(),
+            );
+        }
         visit(&mut message, 1, store_decimal)?;
         Ok(message.encode_to_vec())
+    }
+}
+
+/// Replaces each double that may be a rounded integer with a fraction, and returns their number.
+fn replace_large_doubles(json: &mut serde_json::Value) -> usize {
+    let is_large = |number: f64| number.abs() >= (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    match json {
+        serde_json::Value::Array(items) => items.iter_mut().map(replace_large_doubles).sum(),
+        serde_json::Value::Object(items) => items.values_mut().map(replace_large_doubles).sum(),
+        _ if json.is_f64() && json.as_f64().is_some_and(is_large) => {
+            *json = 0.5.into();
+            1
+        }
+        _ => 0,
     }
 }
 
@@ -292,5 +315,16 @@ mod tests {
                 .unwrap_err()
                 .contains("recursion")
         );
+    }
+
+    #[test]
+    fn an_integer_is_never_rounded() {
+        let file = "message A { repeated uint64 n = 1; optional double d = 2; }";
+        let schema = Protobuf::parse(file, Vec::new(), None).unwrap();
+        let encode = |number| schema.encode(&[0], &format!(r#"{{"n":[{number}],"d":1e30}}"#));
+        assert!(encode("9007199254740993.0").is_err());
+        assert!(encode("18446744073709551616").is_err());
+        let json = schema.decode(&[0], &encode("18446744073709551615").unwrap());
+        assert!(json.unwrap().contains("18446744073709551615"));
     }
 }
