@@ -344,7 +344,8 @@ def test_a_recovered_partition_stays_offline_if_a_listed_object_is_ahead_of_its_
         recover(node)
         produce(node.start(), "intact", ["0"])
         elect = [binary, "topics", "elect", "t", "--unclean", "-b", node.address]
-        eventually("it has reported", lambda: b"has no records" in subprocess.run([*elect, "--dry-run"], capture_output=True, check=False).stdout)
+        preview = [*elect, "--dry-run"]
+        eventually("it has reported", lambda: b"has no records" in subprocess.run(preview, capture_output=True, check=False).stdout)
         assert "offline partitions" in health(node)
         subprocess.check_call(elect)
         assert values(node, 1) == ["0"]

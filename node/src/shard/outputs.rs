@@ -48,7 +48,7 @@ impl Shard {
             }
             // Followers are told of all that was written together. Who waits to be heard comes before timers that say it was not.
             // Timers that keep responding must not hold back the commit and the backlog.
-            let end = end.get_or_insert(now.mono.after(super::turns::CLIENT_TIME));
+            let end = end.get_or_insert_with(|| now.mono.after(super::turns::CLIENT_TIME));
             if self.inbox.is_empty() && now.mono.as_micros() < end.as_micros() {
                 self.handle(CoreEvent::TimersDue);
             }
