@@ -154,6 +154,9 @@ pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
     };
     let work = async {
         let read = reader.run().await;
+        if matches!(read, Err(Failure::Closed)) {
+            reader.forget_positions();
+        }
         read.and(reader.close().await)
     };
     let why = match command.group {

@@ -288,6 +288,11 @@ impl<'a> Reader<'a> {
         self.command.group.is_some() && self.next.iter().any(is_new)
     }
 
+    /// Prevents a last commit. The records that were still in a closed pipe have not been read.
+    pub(super) fn forget_positions(&mut self) {
+        self.next.clear();
+    }
+
     /// Commits and leaves the group.
     pub(super) async fn close(mut self) -> Result<(), Failure> {
         // An interrupted request would block its connection.
