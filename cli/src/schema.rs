@@ -59,6 +59,15 @@ impl Schema {
         }
     }
 
+    /// Returns true if encoded data has a map with several entries, which the libraries write in any order.
+    fn is_unordered(&self, message: &[usize], bytes: &[u8]) -> Result<bool, String> {
+        match self {
+            Self::Avro(schema) => schema.is_unordered(bytes),
+            Self::Protobuf(schema) => schema.is_unordered(message, bytes),
+            Self::Json => Ok(false),
+        }
+    }
+
     fn encode(&self, message: &[usize], text: &[u8]) -> Result<Vec<u8>, String> {
         check_size(text.len())?;
         let json = parse_json(text)?;
@@ -88,6 +97,7 @@ impl Selected {
             .to_ascii_lowercase()
             .to_str()
         {
+            Some("json") if is_json_schema(&text::read(path)?) => Ok(Schema::Json),
             Some("avsc" | "json") => {
                 Avro::parse(&text::read(path)?, &[]).map(|schema| Schema::Avro(schema.into()))
             }
@@ -109,6 +119,11 @@ impl Selected {
         };
         Ok(Self { schema, message })
     }
+}
+
+fn is_json_schema(text: &str) -> bool {
+    serde_json::from_str::<serde_json::Value>(text)
+        .is_ok_and(|json| json.get("$schema").is_some() || json["type"] == "object")
 }
 
 fn split_message(argument: &str) -> (&str, Option<&str>) {

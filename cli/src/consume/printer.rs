@@ -11,7 +11,7 @@ use super::Consume;
 use super::template::Template;
 use crate::out::{Failure, escape_json, warn};
 use crate::record_json::document;
-use crate::schema::{Decoded, Decoder, Part};
+use crate::schema::{Decoded, Decoder, Part, SchemaId};
 
 pub(super) struct Printer {
     is_json: bool,
@@ -42,6 +42,13 @@ impl Printer {
             decoder: command.decoder().map_err(Failure::Said)?,
             buffer: Vec::new(),
         })
+    }
+
+    pub(super) async fn check_registry(&self) -> Result<(), Failure> {
+        self.decoder
+            .load(SchemaId::Number(0))
+            .await
+            .map_err(Failure::Said)
     }
 
     /// Adds a record to the buffer. JSON also shows the delivery count of a share group's record.

@@ -30,6 +30,8 @@ struct Worker {
 
 pub(super) async fn consume(command: &Consume, group: &str) -> Result<(), Failure> {
     let printer = Printer::new(command)?;
+    // Each run that fails after it has acquired records uses up one of their deliveries.
+    printer.check_registry().await?;
     let mut client = command.reach.client()?;
     // A misspelled topic must be an error, and not a group that waits for ever.
     for topic in &command.topics {

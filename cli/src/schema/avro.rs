@@ -5,6 +5,7 @@ mod to_json;
 
 use apache_avro::reader::datum::GenericDatumReader;
 use apache_avro::schema::{NamesRef, ResolvedSchema, UnionSchema};
+use apache_avro::types::Value as Datum;
 use apache_avro::writer::datum::GenericDatumWriter;
 use apache_avro::{Schema, util};
 use serde_json::value::RawValue;
@@ -52,9 +53,18 @@ impl Avro {
         ResolvedSchema::new(&self.scope).map_err(invalid)
     }
 
-    pub(super) fn decode(&self, mut bytes: &[u8]) -> Result<String, String> {
+    pub(super) fn decode(&self, bytes: &[u8]) -> Result<String, String> {
         let resolved = self.resolved()?;
-        let names = resolved.get_names().clone();
+        let (names, mut text) = (resolved.get_names().clone(), String::new());
+        to_json::write(&mut text, &names, &self.root, &self.read(resolved, bytes)?)?;
+        Ok(text)
+    }
+
+    pub(super) fn is_unordered(&self, bytes: &[u8]) -> Result<bool, String> {
+        Ok(is_unordered(&self.read(self.resolved()?, bytes)?))
+    }
+
+    fn read<'a>(&'a self, resolved: ResolvedSchema<'a>, mut bytes: &[u8]) -> Result<Datum, String> {
         let reader = GenericDatumReader::builder(&self.root)
             .resolved_writer_schemata(resolved)
             .build()
@@ -66,9 +76,7 @@ impl Avro {
         if !bytes.is_empty() {
             return Err("bytes are left after the last field".to_owned());
         }
-        let mut text = String::new();
-        to_json::write(&mut text, &names, &self.root, &value)?;
-        Ok(text)
+        Ok(value)
     }
 
     pub(super) fn encode(&self, json: &RawValue) -> Result<Vec<u8>, String> {
@@ -83,6 +91,16 @@ impl Avro {
         writer
             .write_value_to_vec(value)
             .map_err(|error| error.to_string())
+    }
+}
+
+fn is_unordered(value: &Datum) -> bool {
+    match value {
+        Datum::Map(items) => items.len() > 1 || items.values().any(is_unordered),
+        Datum::Array(items) => items.iter().any(is_unordered),
+        Datum::Record(fields) => fields.iter().any(|(_, value)| is_unordered(value)),
+        Datum::Union(_, value) => is_unordered(value),
+        _ => false,
     }
 }
 

@@ -14,9 +14,11 @@ pub(crate) struct Encoder {
 
 impl Encoder {
     pub(crate) fn from_file(part: Part, argument: &str) -> Result<Self, String> {
+        let selected = Selected::from_file(argument)?;
+        warn_if_unvalidated(&selected.schema, argument);
         Ok(Self {
             part,
-            selected: Selected::from_file(argument)?,
+            selected,
             prefix: Vec::new(),
         })
     }
@@ -31,11 +33,7 @@ impl Encoder {
         let (id, schema) = registry
             .latest(subject)
             .map_err(|why| format!("subject {subject}: {why}"))?;
-        if let Schema::Json = schema {
-            warn(&format!(
-                "records are not validated against the JSON Schema of {subject}"
-            ));
-        }
+        warn_if_unvalidated(&schema, subject);
         let selected =
             Selected::new(schema, message).map_err(|why| format!("subject {subject}: {why}"))?;
         Ok(Self {
@@ -58,6 +56,12 @@ impl Encoder {
         let bytes = schema
             .encode(message, text)
             .map_err(|why| format!("cannot encode the {}: {why}", self.part.name()))?;
+        if self.part == Part::Key && schema.is_unordered(message, &bytes)? {
+            return Err(
+                "the key has a map with several entries, so equal keys could get different bytes"
+                    .to_owned(),
+            );
+        }
         // A reader would prefer the header's id, and take the prefix for data.
         let header = self.part.header();
         if !self.prefix.is_empty() && record.headers.iter().any(|one| one.name == header) {
@@ -66,5 +70,37 @@ impl Encoder {
         self.part
             .set(record, [&*self.prefix, &bytes].concat().into());
         Ok(())
+    }
+}
+
+fn warn_if_unvalidated(schema: &Schema, name: &str) {
+    if let Schema::Json = schema {
+        warn(&format!(
+            "records are not validated against the JSON Schema of {name}"
+        ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Avro, Protobuf};
+    use super::*;
+
+    #[test]
+    fn a_map_is_unordered_from_its_second_entry_on() {
+        let avro = r#"{"type": "record", "name": "K", "fields": [{"name": "m", "type": {"type": "map", "values": "int"}}]}"#;
+        let proto = r#"syntax = "proto3"; message K { map<string, int32> m = 1; }"#;
+        for schema in [
+            Schema::Avro(Avro::parse(avro, &[]).unwrap().into()),
+            Schema::Protobuf(Protobuf::parse(proto, Vec::new(), None).unwrap()),
+        ] {
+            for (json, expected) in [
+                (r#"{"m": {"a": 1}}"#, false),
+                (r#"{"m": {"a": 1, "b": 2}}"#, true),
+            ] {
+                let bytes = schema.encode(&[0], json.as_bytes()).unwrap();
+                assert_eq!(schema.is_unordered(&[0], &bytes), Ok(expected));
+            }
+        }
     }
 }

@@ -95,6 +95,12 @@ impl Protobuf {
         String::from_utf8(json.into_inner().0).map_err(|error| error.to_string())
     }
 
+    pub(super) fn is_unordered(&self, indexes: &[usize], bytes: &[u8]) -> Result<bool, String> {
+        let message = DynamicMessage::decode(self.message(indexes)?, bytes)
+            .map_err(|error| error.to_string())?;
+        Ok(is_unordered(&Value::Message(message)))
+    }
+
     pub(super) fn encode(&self, indexes: &[usize], json: &str) -> Result<Vec<u8>, String> {
         let parser = &mut serde_json::Deserializer::from_str(json);
         let mut message = DynamicMessage::deserialize(self.message(indexes)?, parser)
@@ -110,6 +116,15 @@ impl Protobuf {
         }
         visit(&mut message, 1, store_decimal)?;
         Ok(message.encode_to_vec())
+    }
+}
+
+fn is_unordered(value: &Value) -> bool {
+    match value {
+        Value::Map(items) => items.len() > 1 || items.values().any(is_unordered),
+        Value::List(items) => items.iter().any(is_unordered),
+        Value::Message(message) => message.fields().any(|(_, value)| is_unordered(value)),
+        _ => false,
     }
 }
 

@@ -214,30 +214,42 @@ impl Registry {
         if let Some(value) = &self.authorization {
             request = request.header("Authorization", value);
         }
-        let body = request.call().and_then(|mut response| {
+        let request = request.config().http_status_as_error(false).build();
+        let response = request.call().and_then(|mut response| {
             if response.status().is_redirection() {
                 return Err(ureq::Error::TooManyRedirects);
             }
-            response
+            let status = response.status().as_u16();
+            let body = response
                 .body_mut()
                 .with_config()
-                .limit(MAX_SCHEMA_BYTES as u64)
-                .read_to_vec()
+                .limit(MAX_SCHEMA_BYTES as u64);
+            Ok((status, body.read_to_vec()?))
         });
-        let body = body.map_err(|error| match error {
-            ureq::Error::StatusCode(404) => Error::Unusable(format!("the registry has no {path}")),
+        let (status, body) = response.map_err(|error| match error {
             ureq::Error::BodyExceedsLimit(_) => {
                 Error::Unusable(format!("it is larger than {} MiB", MAX_SCHEMA_BYTES >> 20))
-            }
-            ureq::Error::StatusCode(401 | 403) => {
-                self.unavailable("access denied; check basic.auth.user.info or bearer.auth.token")
             }
             ureq::Error::TooManyRedirects => {
                 self.unavailable("it redirects, which is not followed")
             }
             other => self.unavailable(&other.to_string()),
         })?;
-        serde_json::from_slice(&body).map_err(|_| self.unavailable("its response is not JSON"))
+        let json = serde_json::from_slice::<Value>(&body).ok();
+        // A wrong URL gets a 404 too, but none of the registry's own codes. Older registries lack the route for GUIDs.
+        let code = json.as_ref().and_then(|json| json["error_code"].as_u64());
+        let is_missing =
+            code.is_some_and(|code| code / 100 == 404) || path.starts_with("schemas/guids/");
+        match status {
+            200..300 => json.ok_or_else(|| self.unavailable("its response is not JSON")),
+            404 if is_missing => Err(Error::Unusable(format!("the registry has no {path}"))),
+            404 => Err(self.unavailable("it has no such route; check the URL's path")),
+            401 | 403 => {
+                Err(self
+                    .unavailable("access denied; check basic.auth.user.info or bearer.auth.token"))
+            }
+            _ => Err(self.unavailable(&format!("http status: {status}"))),
+        }
     }
 
     fn unavailable(&self, why: &str) -> Error {
@@ -261,6 +273,15 @@ fn authorization(config: &ConfigFile) -> Result<Option<String>, String> {
     ] {
         if get(key).is_some_and(|source| source != supported) {
             return Err(format!("{key}: only {supported} is supported"));
+        }
+    }
+    for key in ["basic.auth.user.info", "bearer.auth.token"] {
+        let after_start = get(key).and_then(|value| value.split_once("${"));
+        if after_start
+            .and_then(|(_, rest)| rest.split_once('}'))
+            .is_some_and(|(inner, _)| inner.contains(':'))
+        {
+            return Err(format!("{key}: its placeholder cannot be resolved"));
         }
     }
     match (get("basic.auth.user.info"), get("bearer.auth.token")) {
