@@ -39,6 +39,14 @@ impl Figure {
         }
     }
 
+    /// Returns a count of which only a lower bound is known.
+    pub(crate) fn at_least(value: Option<i64>) -> Self {
+        Self {
+            may_be_higher: true,
+            ..Self::new(value)
+        }
+    }
+
     /// Returns the known part. Show it together with [`Self::bound`].
     pub(crate) fn value(self) -> Option<i64> {
         self.value

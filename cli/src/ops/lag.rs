@@ -69,6 +69,8 @@ pub(crate) fn of_partition(
 ) -> Figure {
     let from = |offset: Option<Offset>| Some(end?.saturating_sub(offset?));
     match committed {
+        // The log has lost records, so the group may not have read those that it has now.
+        Some(_) if committed > end => Figure::at_least(from(committed)),
         Some(_) => Figure::new(from(committed)),
         None => Figure::at_most(from(start)),
     }
@@ -128,7 +130,16 @@ impl GroupLag {
         let partial = self.partitions.iter().filter(|one| one.lag.is_partial());
         let (uncommitted, unknown): (Vec<_>, Vec<_>) =
             partial.partition(|one| one.lag.value().is_some());
+        let (beyond, uncommitted): (Vec<&PartitionLag>, Vec<_>) = uncommitted
+            .into_iter()
+            .partition(|one| one.committed.is_some());
         let mut reasons = Vec::new();
+        if !beyond.is_empty() {
+            reasons.push(format!(
+                "partitions with a commit beyond the log end: {}",
+                beyond.len()
+            ));
+        }
         if !unknown.is_empty() {
             reasons.push(format!("partitions with an unknown lag: {}", unknown.len()));
         }
@@ -228,5 +239,14 @@ impl GroupLag {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_commit_beyond_the_log_end_is_not_caught_up() {
+        let bound = |committed| super::of_partition(Some(committed), Some(0), Some(10)).bound();
+        assert_eq!([10, 99].map(bound), ["exact", "at_least"]);
     }
 }

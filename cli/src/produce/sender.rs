@@ -111,6 +111,13 @@ impl<'a> Sender<'a> {
             // Records that have already arrived share a batch, but nothing waits for more.
             let mut next = Some(first);
             while let Some(entry) = next.take() {
+                if entry
+                    .as_ref()
+                    .is_ok_and(|entry| self.check_partition(entry).is_err())
+                {
+                    // The partition may be new.
+                    self.refresh_layout().await?;
+                }
                 match entry.and_then(|entry| self.check_partition(&entry).map(|()| entry)) {
                     Ok(entry) => {
                         bytes += max_size(&entry.record);

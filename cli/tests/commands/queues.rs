@@ -298,3 +298,45 @@ fn a_deleted_queue_leaves_nothing_behind() {
         assert_eq!(node.json(words), json!([]), "{words}");
     }
 }
+
+#[test]
+fn the_preview_of_a_deletion_names_other_readers() {
+    let node = Node::start("queue-readers");
+    node.ok("queues create jobs -p 1");
+    node.pipe("produce jobs", numbers(3));
+    node.ok("groups reset audit -t jobs --to 1");
+    let warnings = node.run("queues delete jobs --dry-run", "").stderr;
+    assert!(
+        warnings.contains("group audit reads these topics too (unread records: 2)"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn a_worker_with_a_wrong_registry_url_acquires_no_job() {
+    use std::io::{BufRead, BufReader, Write};
+
+    let node = Node::start("queue-registry");
+    node.ok("queues create jobs -p 1");
+    node.pipe("produce jobs", numbers(1));
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let command = format!(
+        "consume jobs --share jobs --schema-registry http://{}",
+        server.local_addr().unwrap()
+    );
+    std::thread::spawn(move || {
+        let (mut stream, _) = server.accept().unwrap();
+        BufReader::new(&stream)
+            .lines()
+            .map(Result::unwrap)
+            .find(String::is_empty);
+        stream
+            .write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
+            .unwrap();
+    });
+    node.fails(&command, "", "check the URL's path");
+    assert_eq!(
+        node.json("consume jobs --share jobs --follow -n 1")["delivery_count"],
+        1
+    );
+}

@@ -67,7 +67,29 @@ impl Deletion {
             }
         }
         plan.topics.push(queue.to_owned());
+        if !matches!(plan.warn_of_readers(client).await, Ok(true)) {
+            warn("it is unknown whether further groups read these topics");
+        }
         Ok(plan)
+    }
+
+    /// Names the other groups that lose their records. Returns true if it has seen all groups.
+    async fn warn_of_readers(&self, client: &mut Client) -> Result<bool, Failure> {
+        let listing = groups::list(client).await?;
+        for groups::Listed { name, .. } in &listing.groups {
+            if name.strip_suffix(PROGRESS_SUFFIX).unwrap_or(name) == self.queue {
+                continue;
+            }
+            let mut partitions = lag::read(client, name).await?.partitions;
+            partitions.retain(|one| self.topics.contains(&one.topic));
+            if !partitions.is_empty() {
+                let unread: Figure = partitions.iter().map(|one| one.lag).sum();
+                warn(&format!(
+                    "group {name} reads these topics too (unread records: {unread})"
+                ));
+            }
+        }
+        Ok(listing.is_complete)
     }
 
     pub(crate) fn summary(&self) -> String {
