@@ -251,6 +251,8 @@ pub(crate) async fn directories(base: &Path) {
         "replaced, but open"
     );
     assert!(file_b.is_unlinked().unwrap());
+    assert!(file_a.is_at(&b).unwrap() && !file_b.is_at(&b).unwrap());
+    assert!(!file_a.is_at(file_a.path()).unwrap());
     assert!(!file_a.is_unlinked().unwrap(), "it has another name");
     disk::remove_file(&b).await.unwrap();
     assert!(!disk::exists(&b).await.unwrap());

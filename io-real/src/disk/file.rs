@@ -106,6 +106,18 @@ impl File {
         Ok(platform::link_count(&self.0.file).map_err(|e| self.failed("stat", e))? == 0)
     }
 
+    /// Returns true if `path` names this file, and not a copy of it. Unstable.
+    ///
+    /// # Errors
+    /// If the kernel cannot tell.
+    #[doc(hidden)]
+    pub fn is_at(&self, path: &Path) -> io::Result<bool> {
+        match platform::is_same_file(&self.0.file, path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+            result => result.map_err(|e| self.failed("stat", e)),
+        }
+    }
+
     /// Reads `len` bytes at `position`; fewer, down to none, where the file ends.
     ///
     /// # Errors
@@ -292,7 +304,9 @@ impl File {
         }
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    /// Returns the path with which the file was opened. Unstable.
+    #[doc(hidden)]
+    pub fn path(&self) -> &Path {
         &self.0.path
     }
 

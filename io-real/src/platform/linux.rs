@@ -65,6 +65,17 @@ pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
     }
 }
 
+/// Compares two inodes without asking for their times, like [`link_count`].
+pub(crate) fn is_same_file(file: &fs::File, path: &std::path::Path) -> io::Result<bool> {
+    let identity = |it: rustix::fs::Statx| (it.stx_dev_major, it.stx_dev_minor, it.stx_ino);
+    let Ok(opened) = statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::INO) else {
+        let (opened, named) = (file.metadata()?, fs::metadata(path)?);
+        return Ok((opened.dev(), opened.ino()) == (named.dev(), named.ino()));
+    };
+    let named = statx(rustix::fs::CWD, path, AtFlags::empty(), StatxFlags::INO)?;
+    Ok(identity(opened) == identity(named))
+}
+
 /// Returns the file's length, without asking for its times, like [`link_count`].
 pub(crate) fn file_len(file: &fs::File) -> io::Result<u64> {
     match statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::SIZE) {

@@ -5,6 +5,7 @@ use std::fs;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 use nix::errno::Errno;
 #[cfg(target_vendor = "apple")]
@@ -87,6 +88,11 @@ pub(crate) fn set_low_water(_: &TcpStream, _bytes: usize) -> nix::Result<()> {
 /// Returns the number of the file's names.
 pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
     Ok(file.metadata()?.nlink())
+}
+
+pub(crate) fn is_same_file(file: &fs::File, path: &Path) -> io::Result<bool> {
+    let (opened, named) = (file.metadata()?, fs::metadata(path)?);
+    Ok((opened.dev(), opened.ino()) == (named.dev(), named.ino()))
 }
 
 /// Returns the file's length.

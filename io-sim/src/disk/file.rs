@@ -91,6 +91,16 @@ impl File {
         Ok(!machine.tree.has_name(&self.0.file, &self.0.path))
     }
 
+    /// Returns true if `path` names this file, and not a copy of it. Unstable.
+    ///
+    /// # Errors
+    /// Never.
+    #[doc(hidden)]
+    pub fn is_at(&self, path: &Path) -> io::Result<bool> {
+        let machine = machine::lock(&self.0.machine);
+        Ok((machine.tree.find_file(path)).is_ok_and(|named| self.is(&named)))
+    }
+
     /// Reads `len` bytes at `position`; fewer, down to none, where the file ends.
     ///
     /// # Errors
@@ -257,7 +267,9 @@ impl File {
         64
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    /// Returns the path with which the file was opened. Unstable.
+    #[doc(hidden)]
+    pub fn path(&self) -> &Path {
         &self.0.path
     }
 

@@ -234,6 +234,12 @@ impl Journal {
         }
         if !next.records.is_empty() {
             self.end += write_frame(&self.file, self.end, &next.records).await?;
+            let path = self.folder.join(FILE);
+            // No start would find this frame.
+            if !self.file.is_at(&path)? {
+                let text = format!("{} was deleted, moved or replaced", path.display());
+                return Err(io::Error::new(io::ErrorKind::NotFound, text));
+            }
             tracing::trace!(
                 event = "metadata_fsynced",
                 end = self.end,

@@ -152,8 +152,8 @@ impl Job {
         let has_new_id = self.needs_id_file && files.id_file.create().await.is_ok();
         progress();
         files.sync(Fsync::Blocking, progress).await?;
-        if self.has_unlinked_file()? {
-            return self.missing("a segment file was deleted from");
+        if self.has_displaced_file()? {
+            return self.missing("a segment file was deleted, moved or replaced in");
         }
         let has_new_file = has_new_id || self.has_new_segment;
         mutant!(L06NoDirectorySync => has_new_file = has_new_id);
@@ -177,16 +177,17 @@ impl Job {
 
     /// Returns true if a replay would find the files that this job's journal entry needs.
     pub(in crate::storage) async fn is_replayable(&self) -> bool {
-        matches!(self.has_unlinked_file(), Ok(false))
+        matches!(self.has_displaced_file(), Ok(false))
             && matches!(disk::exists(&self.files().id_file.path).await, Ok(true))
     }
 
-    /// An operator may have deleted a segment, whose records would then vanish with the process. Retention deletes only durable records.
-    fn has_unlinked_file(&self) -> io::Result<bool> {
+    /// An operator may have deleted a segment or replaced it with a copy, and the next start would then lack its new records. Retention
+    /// deletes only durable records.
+    fn has_displaced_file(&self) -> io::Result<bool> {
         for (_, file) in self.written.iter() {
-            let is_unlinked = file.is_unlinked()?;
-            mutant!(SyncOfWhatIsGone => is_unlinked = false);
-            if is_unlinked {
+            let is_displaced = !file.is_at(file.path())?;
+            mutant!(SyncOfWhatIsGone => is_displaced = false);
+            if is_displaced {
                 return Ok(true);
             }
         }

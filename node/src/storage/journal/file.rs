@@ -117,9 +117,9 @@ impl JournalFile {
         if syncs {
             self.file.sync_blocking().await?;
         }
-        // No start would find entries in a file that was deleted or moved.
-        if !disk::exists(&self.path).await? {
-            let text = format!("{} is missing", self.path.display());
+        // No start would find entries in a file that was deleted, moved or replaced with a copy.
+        if !disk::exists(&self.path).await? || !self.file.is_at(&self.path)? {
+            let text = format!("{} is missing or was replaced", self.path.display());
             return Err(io::Error::new(ErrorKind::NotFound, text));
         }
         Ok(())

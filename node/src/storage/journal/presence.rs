@@ -1,7 +1,7 @@
 //! Checks that a replay would find the files of a commit's logs, at a cost that does not grow with their number.
 //!
 //! A log's files are checked when its directory begins to be watched. That result holds until the kernel reports a change in the directory.
-//! A log that cannot be watched is checked at every commit. If the whole data directory is moved, the journal's own file is missing.
+//! A log that cannot be watched is checked at every commit. If the whole data directory is replaced, so is the journal's own file.
 
 use std::collections::BTreeMap;
 

@@ -391,17 +391,53 @@ fn a_write_to_a_deleted_segment_is_not_acknowledged() {
     on_disks(1, async |_, data| {
         let (mut owner, _) = journaled(data).await;
         lose_file(data).await;
-        owner.append().await;
-        owner.write().await;
-        let mut events = Vec::new();
-        while events.is_empty()
-            && let Some(Completion::FlushDone(done)) = owner.inbox.recv().await
-        {
-            events = owner.logs.flush_done(done);
-            owner.logs.flush(false);
-        }
-        assert_eq!(events, [(ID, LogEvent::Failed(Fault::Io))]);
+        assert_next_write_fails(&mut owner).await;
     });
+}
+
+#[test]
+fn a_write_is_not_acknowledged_after_a_directory_was_replaced_with_its_copy() {
+    for is_whole in [false, true] {
+        on_disks(1, async |_, data| {
+            let (mut owner, _) = journaled(data).await;
+            let replaced = if is_whole {
+                data.to_path_buf()
+            } else {
+                data.join(FOLDER)
+            };
+            let former = replaced.with_extension("former");
+            disk::rename(&replaced, &former).await.expect("a directory");
+            let directories: &[&str] = if is_whole {
+                &[journal::DIRECTORY, FOLDER]
+            } else {
+                &[""]
+            };
+            for directory in directories {
+                let (from, to) = (former.join(directory), replaced.join(directory));
+                disk::create_dir_all(&to).await.expect("space");
+                for name in names(&from).await {
+                    let bytes = disk::read_file(&from.join(&name)).await.expect("a file");
+                    crate::storage::replace(&to.join(name), &bytes)
+                        .await
+                        .expect("space");
+                }
+            }
+            assert_next_write_fails(&mut owner).await;
+        });
+    }
+}
+
+async fn assert_next_write_fails(owner: &mut Owner) {
+    owner.append().await;
+    owner.write().await;
+    let mut events = Vec::new();
+    while events.is_empty()
+        && let Some(Completion::FlushDone(done)) = owner.inbox.recv().await
+    {
+        events = owner.logs.flush_done(done);
+        owner.logs.flush(false);
+    }
+    assert_eq!(events, [(ID, LogEvent::Failed(Fault::Io))]);
 }
 
 /// Returns the files that a log removes to invalidate its entries, with their contents.
