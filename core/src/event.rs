@@ -39,6 +39,8 @@ pub enum Event {
     Stop,
     /// The completion of an [`Effect::Remote`](crate::effect::Effect::Remote).
     Remote(RemoteId, RemoteResult),
+    /// As [`Self::Remote`] for a successful listing, with the length of each object. A sweep then finds truncated objects too.
+    Listed(RemoteId, Vec<(alloc::string::String, u64)>),
     /// The completion of an [`Effect::Scan`](crate::effect::Effect::Scan).
     Scanned(ReadId, crate::scan::Scanned),
     /// The completion of a [`SegmentOp::Trim`](crate::SegmentOp::Trim): the [log start offset](crate::recovery::log_start) of its

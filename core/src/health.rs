@@ -39,6 +39,10 @@ pub const LOST_REPLICAS: &str = "highwater.status.lost.replicas";
 /// The tiered replicas that have found an object missing or corrupt, as `TOPIC-PARTITION`.
 pub const LOST_OBJECTS: &str = "highwater.status.lost.objects";
 
+/// The tiered replicas that cannot read an object, as `TOPIC-PARTITION:CAUSE`.
+#[doc(hidden)]
+pub const UNREADABLE_OBJECTS: &str = "highwater.status.unreadable.objects";
+
 /// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's. `behind` means that it has
 /// objects of another history of this cluster, or a recovered successor, and `original` that the broker has seen that history start.
 pub const STORE: &str = "highwater.status.store";
@@ -109,6 +113,12 @@ pub(crate) fn report(
         LOST_OBJECTS => {
             let lost = Tiering::with_lost_objects(table, image);
             lost.take(MAX_LISTED).map(Partition::folder).collect()
+        }
+        UNREADABLE_OBJECTS => {
+            let failed = table.iter().filter_map(|it| Some((it, it.read_failure()?)));
+            (failed.take(MAX_LISTED))
+                .map(|(partition, cause)| format!("{}:{}", partition.folder(), cause.name()))
+                .collect()
         }
         STORE => [
             tiering.store_id(image).map(|id| format!("id={id}")),

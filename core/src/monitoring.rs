@@ -35,6 +35,8 @@ pub struct Status {
     pub lost_replicas: usize,
     /// The number of [`crate::health::LOST_OBJECTS`].
     pub lost_objects: usize,
+    /// Tiered partitions with a failed read of an object that has not succeeded since.
+    pub unreadable_objects: usize,
     /// The object store is unreachable or full, or rejects this broker.
     pub is_store_failing: bool,
     /// This broker's object store is not the cluster's.

@@ -167,6 +167,15 @@ groups:
           summary: "{{ $labels.instance }} has found a tiered object missing or corrupt."
           runbook: docs/tiered-storage.md#lost-objects
 
+      - alert: HighwaterUnreadableObject
+        expr: highwater_remote_partitions_unreadable > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot read a tiered object."
+          runbook: docs/tiered-storage.md#unreadable-objects
+
       - alert: HighwaterWrongStore
         expr: highwater_remote_store_wrong > 0
         for: 2m

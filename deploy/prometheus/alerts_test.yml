@@ -299,6 +299,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'highwater_remote_partitions_unreadable{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterUnreadableObject, eval_time: 10m}
+      - alertname: HighwaterUnreadableObject
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "a cannot read a tiered object."
+              runbook: docs/tiered-storage.md#unreadable-objects
+
+  - interval: 1m
+    input_series:
       - series: 'highwater_remote_store_wrong{job="highwater",instance="a"}'
         values: 0x9 1x50
     alert_rule_test:

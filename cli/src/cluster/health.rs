@@ -7,7 +7,7 @@ use highwater_client::{Client, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::health::{
     CORRUPT_REPLICAS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
-    QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, UNRECOVERED, WENT_BACK,
+    QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, UNREADABLE_OBJECTS, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::ApiVersionsRequest;
 use serde_json::{Value, json};
@@ -224,6 +224,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         failed,
         lost,
         lost_objects,
+        unreadable_objects,
         mut unrecovered,
         directories,
     ] = [
@@ -231,6 +232,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         FAILED_REPLICAS,
         LOST_REPLICAS,
         LOST_OBJECTS,
+        UNREADABLE_OBJECTS,
         UNRECOVERED,
         QUARANTINED_REPLICAS,
     ]
@@ -260,8 +262,10 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     let is_behind_store = !seen.reports.with_store("behind").is_empty()
         && seen.reports.with_store("original").is_empty();
     let (groups_ahead, has_all_groups) = groups_ahead::find(client, &seen.live, &seen.topics).await;
-    let can_read_objects =
-        lost_objects.is_empty() && failing_stores.is_empty() && wrong_stores.is_empty();
+    let can_read_objects = lost_objects.is_empty()
+        && unreadable_objects.is_empty()
+        && failing_stores.is_empty()
+        && wrong_stores.is_empty();
     let (directories, has_all_directories) = quarantined::find(
         client,
         &directories,
@@ -311,6 +315,10 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ),
         ("lost objects", !lost_objects.is_empty()),
         (
+            "unreadable objects (see docs/tiered-storage.md#unreadable-objects)",
+            !unreadable_objects.is_empty(),
+        ),
+        (
             "groups beyond the log end (see `highwater groups reset`)",
             !groups_ahead.is_empty(),
         ),
@@ -357,6 +365,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ("lost_replicas", json!(lost)),
         ("unrecovered_replicas", json!(unrecovered)),
         ("lost_objects", json!(lost_objects)),
+        ("unreadable_objects", json!(unreadable_objects)),
         ("groups_beyond_log_end", json!(groups_ahead)),
         ("hanging_transactions", json!(transactions.hanging)),
         ("rolled_back_producers", json!(transactions.rolled_back)),

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_client::{Client, Whom};
 use highwater_core::health::{
     CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS,
-    OTHER_HISTORIES, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, STORE, UNRECOVERED, WENT_BACK,
+    OTHER_HISTORIES, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, STORE, UNREADABLE_OBJECTS,
+    UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -37,6 +38,7 @@ impl Reports {
                 SHORT_INTERNAL_TOPICS,
                 STORE,
                 QUARANTINED_REPLICAS,
+                UNREADABLE_OBJECTS,
                 UNRECOVERED,
                 WENT_BACK,
             ];

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::node::{Node, column, numbers};
 
 const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=1";
+const HEALTHY: &str = r#""healthy":true"#;
 
 fn empty_store(test: &str) -> PathBuf {
     let store = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("store-{test}"));
@@ -134,18 +135,47 @@ fn a_recovery_needs_the_clusters_store_and_then_watches_the_inherited_objects() 
     );
     assert!(recover.output().unwrap().status.success());
 
+    fs::remove_file(only_object(&store)).unwrap();
+    wait_for_health(&Node::start_in(directory), r#""lost_objects":["t-0@1"]"#);
+}
+
+fn only_object(store: &Path) -> PathBuf {
     let is_object = |path: &PathBuf| path.extension().is_some_and(|end| end == "segment");
-    fs::remove_file(files(&store).into_iter().find(is_object).unwrap()).unwrap();
-    let node = Node::start_in(directory);
+    files(store).into_iter().find(is_object).unwrap()
+}
+
+fn wait_for_health(node: &Node, text: &str) {
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
-    while !node
-        .run("cluster health", "")
-        .stderr
-        .contains("lost objects")
-    {
-        assert!(
-            std::time::Instant::now() < deadline,
-            "health does not notice the lost object"
-        );
+    loop {
+        let output = node.command("cluster health -o json").output().unwrap();
+        if String::from_utf8_lossy(&output.stdout).contains(text) {
+            return assert_eq!(output.status.success(), text == HEALTHY);
+        }
+        assert!(std::time::Instant::now() < deadline, "{output:?}");
     }
+}
+
+#[test]
+fn health_fails_for_a_corrupt_object_once_it_is_read_and_for_a_truncated_one_at_once() {
+    let store = empty_store("corrupt");
+    let node = start("tiering-corrupt", &store);
+    node.ok(&format!("topics create t -p 1 {TIERED}"));
+    node.pipe("produce t", numbers(100));
+    node.wait_for("topics describe t -o json", r#""bytes":0,"#);
+    let object = only_object(&store);
+    let intact = fs::read(&object).unwrap();
+
+    fs::write(&object, [&[1], &intact[1..]].concat()).unwrap();
+    let mut consumer = node.command("consume t").spawn().unwrap();
+    wait_for_health(&node, r#""unreadable_objects":["t-0:corrupt@1"]"#);
+    consumer.kill().unwrap();
+    consumer.wait().unwrap();
+    wait_for_health(&node, r#""lost_objects":["t-0@1"]"#);
+    fs::write(&object, &intact).unwrap();
+    wait_for_health(&node, HEALTHY);
+
+    let directory = node.directory.clone();
+    drop(node);
+    fs::write(&object, &intact[..50]).unwrap();
+    wait_for_health(&Node::start_in(directory), r#""lost_objects":["t-0@1"]"#);
 }

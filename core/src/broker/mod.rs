@@ -8,6 +8,9 @@ mod metadata;
 mod pending;
 mod reads;
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use crate::controller::{Controller, hasten_session};
 use crate::coordinator::{Coordinators, Transactions};
 use crate::error::ErrorCode;
@@ -15,7 +18,7 @@ use crate::event::Lost;
 use crate::ids::{LogId, ReqId};
 use crate::membership::{Gone, Session};
 use crate::protocol::{Answer, Asked, Body, Control, Request};
-use crate::remote::{Cause, RemoteId, RemoteResult};
+use crate::remote::{Cause, RemoteDone, RemoteId, RemoteResult};
 use crate::replica::Replicas;
 use crate::security::Meters;
 use crate::share::Shares;
@@ -389,6 +392,21 @@ impl Broker {
             }
             _ => self.replicas.on_remote(turn, id, result),
         }
+    }
+
+    pub(crate) fn on_listed(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: RemoteId,
+        mut listing: Vec<(String, u64)>,
+    ) {
+        if let RemoteId::Sweep(Some(log)) = id
+            && let Some(partition) = self.replicas.table().get(log)
+        {
+            partition.remove_truncated(turn.image, &mut listing);
+        }
+        let keys = listing.into_iter().map(|(key, _)| key).collect();
+        self.on_remote(turn, id, Ok(RemoteDone::Listed(keys)));
     }
 
     /// Something went away without a last word.

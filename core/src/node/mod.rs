@@ -215,6 +215,9 @@ impl Node {
             Event::Remote(id, result) => {
                 self.turn(now, out, |broker, turn| broker.on_remote(turn, id, result))
             }
+            Event::Listed(id, listing) => {
+                self.turn(now, out, |broker, turn| broker.on_listed(turn, id, listing))
+            }
             Event::Scanned(read, scanned) => self.on_read(now, read, scanned, out),
             Event::Stop => self.turn(now, out, Broker::stop),
             Event::TrimEnded(log, stored) => self.turn(now, out, |broker, turn| {

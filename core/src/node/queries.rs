@@ -126,6 +126,7 @@ impl Node {
             short_internal_topics: health::short_internal_topics(&self.image, &self.config).count(),
             lost_replicas: health::lost_replicas(&self.image, &self.broker.replicas).count(),
             lost_objects: Tiering::with_lost_objects(table, &self.image).count(),
+            unreadable_objects: table.iter().filter_map(|it| it.read_failure()).count(),
             is_store_failing: tiering.is_store_failing(table),
             has_wrong_store: tiering.has_wrong_store(table, &self.image, &self.config),
             other_histories: tiering.other_histories().count(),

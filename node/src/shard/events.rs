@@ -45,6 +45,9 @@ impl Shard {
             Event::Tiering(tiering::Event::Done(id, result)) => {
                 self.handle(CoreEvent::Remote(id, result))
             }
+            Event::Tiering(tiering::Event::Listed(id, listing)) => {
+                self.handle(CoreEvent::Listed(id, listing))
+            }
             Event::Tiering(tiering::Event::CheckFailed(error)) => {
                 self.outbox.push(Effect::Note(Note::RemoteFailed {
                     operation: "check",

@@ -30,6 +30,8 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) enum Event {
     Done(RemoteId, RemoteResult),
+    /// The keys of a listing, with their lengths.
+    Listed(RemoteId, Vec<(String, u64)>),
     /// The object store has failed the check at the start.
     CheckFailed(RemoteError),
 }
@@ -83,7 +85,7 @@ impl Remote {
         });
     }
 
-    /// Starts an operation. One [`Event::Done`] follows.
+    /// Starts an operation. One [`Event`] follows.
     pub(crate) fn start(&self, id: RemoteId, op: RemoteOp, storage: &Storage, node: &Node) {
         let chunk_bytes = self.chunk_bytes;
         let source = match &op {
@@ -91,7 +93,7 @@ impl Remote {
             _ => None,
         };
         self.spawn(id, move |store, reader| async move {
-            match op {
+            let done = match op {
                 RemoteOp::Upload(plan) => upload::upload(&store, &plan, source, chunk_bytes)
                     .await
                     .map(RemoteDone::Uploaded),
@@ -105,28 +107,29 @@ impl Remote {
                 RemoteOp::ReadCheckpoint(object) => {
                     reader.verify(&object).await.map(RemoteDone::Checkpoint)
                 }
-                RemoteOp::List(directory) => list(&store, &directory).await,
+                RemoteOp::List(directory) => return list(&store, id, &directory).await,
                 RemoteOp::Delete(keys) => store
                     .delete(&keys)
                     .await
                     .map(|()| RemoteDone::Deleted)
                     .map_err(|error| convert(&error)),
-            }
+            };
+            Ok(Event::Done(id, done))
         });
     }
 
-    /// Creates an empty object, and then lists its directory. One [`Event::Done`] follows.
+    /// Creates an empty object, and then lists its directory. One [`Event`] follows.
     pub(crate) fn create_marker(&self, id: RemoteId, key: String) {
         self.spawn(id, move |store, _| async move {
             let created = store.upload(&key).finish().await;
             created.map_err(|error| convert(&error))?;
-            list(&store, key.trim_end_matches(|c| c != '/')).await
+            list(&store, id, key.trim_end_matches(|c| c != '/')).await
         });
     }
 
     fn spawn<F>(&self, id: RemoteId, operation: impl FnOnce(Store, Arc<Reader>) -> F)
     where
-        F: Future<Output = RemoteResult> + Send + 'static,
+        F: Future<Output = Result<Event, RemoteError>> + Send + 'static,
     {
         let events = self.events.clone();
         let Some((store, reader, works)) = &self.connection else {
@@ -139,7 +142,8 @@ impl Remote {
         };
         let operation = operation(store.clone(), Arc::clone(reader));
         works.spawn(async move {
-            let _ = events.send(Event::Done(id, operation.await));
+            let _ =
+                events.send((operation.await).unwrap_or_else(|error| Event::Done(id, Err(error))));
         });
     }
 
@@ -158,14 +162,13 @@ impl Remote {
     }
 }
 
-async fn list(store: &Store, directory: &str) -> RemoteResult {
+async fn list(store: &Store, id: RemoteId, directory: &str) -> Result<Event, RemoteError> {
     let entries = store
         .list(directory)
         .await
         .map_err(|error| convert(&error))?;
-    Ok(RemoteDone::Listed(
-        entries.into_iter().map(|entry| entry.key).collect(),
-    ))
+    let listing = entries.into_iter().map(|entry| (entry.key, entry.len));
+    Ok(Event::Listed(id, listing.collect()))
 }
 
 async fn check(store: &Store, node: BrokerId) -> io::Result<()> {

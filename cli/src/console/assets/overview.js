@@ -18,6 +18,7 @@ const DETAILS = {
   lost_replicas: "Lost replicas",
   unrecovered_replicas: "Unrecovered replicas",
   lost_objects: "Replicas with lost objects",
+  unreadable_objects: "Replicas that cannot read an object",
   groups_beyond_log_end: "Groups beyond the log end",
   hanging_transactions: "Hanging transactions",
   rolled_back_producers: "Rolled-back producers",

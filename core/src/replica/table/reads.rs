@@ -106,6 +106,7 @@ impl ReplicaTable {
             Owner::Search(search) => (partition.remote_end())
                 .and_then(|_| remote(Pool::RemoteSearch, Some(search.timestamp)))
                 .or_else(|| local(from.max(near_time(log, search.timestamp)?))),
+            Owner::Recheck { min_timestamp } => remote(Pool::RemoteSearch, min_timestamp),
             Owner::Fetch => remote(Pool::RemoteFetch, None),
             // A search by time is the kind of remote read whose batches are decompressed.
             Owner::Share { has_records, .. } if from < log.start() => {

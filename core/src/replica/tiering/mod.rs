@@ -5,6 +5,7 @@
 //! so no response and no state of an earlier leader is needed.
 
 mod commit;
+mod failed_read;
 mod restart;
 mod retention;
 mod rules;
@@ -53,10 +54,11 @@ pub(super) struct Tier {
     verification: verify::Verification,
     /// The last upload found the store unreachable, full or forbidden. A check of the store may pass all the same.
     has_failed_upload: bool,
-    /// The uploads whose objects the last sweep did not find.
+    /// The uploads whose objects the last sweep did not find, or found truncated.
     missing: BTreeSet<UploadId>,
     /// The upload whose object the last verification found missing or corrupt.
     unreadable: Option<UploadId>,
+    failed_read: Option<failed_read::FailedRead>,
 }
 
 /// How far the latest upload has come.
@@ -202,6 +204,7 @@ impl Tiering {
                 latest: UploadId { epoch, attempt: 0 },
                 restart: tier.restart,
                 unreadable: tier.unreadable.filter(|_| tier.generation == generation),
+                failed_read: tier.failed_read.filter(|_| tier.generation == generation),
                 ..Tier::default()
             };
         }
@@ -288,6 +291,7 @@ impl Tiering {
                 tier.verification = verify::Verification::Idle;
             }
         }
+        failed_read::recheck(turn, table, id);
         self.pin_sources(turn, table, id);
         table.partition_mut(id).expire_tiered(turn);
         self.plan(turn, table, id);

@@ -18,8 +18,8 @@ use crate::ids::{Epoch, LogId, Offset};
 use crate::image::Image;
 use crate::note::Notice;
 use crate::remote::{
-    Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Scope,
-    TopicDirectory, Unused, UploadId,
+    Cause, FOOTER_LEN, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult,
+    Scope, TopicDirectory, Unused, UploadId,
 };
 use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
@@ -118,6 +118,15 @@ impl Sweeps {
 }
 
 impl Partition {
+    /// Removes the objects that are too short for their batches from a listing, so that they count as missing.
+    pub(crate) fn remove_truncated(&self, image: &Image, listing: &mut Vec<(String, u64)>) {
+        let objects = (0..).map_while(|at| image.remote_object(self.topic_id, self.number, at));
+        let sizes = BTreeMap::from_iter(objects.map(|it| (it.key, u64::from(it.size))));
+        listing.retain(|(key, len)| {
+            (sizes.get(key)).is_none_or(|size| *len > size + FOOTER_LEN as u64)
+        });
+    }
+
     /// Compares a listing of the partition's directory with the metadata. Returns the orphans, and the uploads whose objects are missing.
     fn compare_listing(
         &self,
@@ -441,7 +450,10 @@ impl Tiering {
     ) {
         let partition = table.partition_mut(id);
         if !missing.is_empty() {
-            let why = format!("{} objects that the metadata lists are gone", missing.len());
+            let why = format!(
+                "{} objects that the metadata lists are gone or truncated",
+                missing.len()
+            );
             let error = RemoteError::new(Cause::Missing, why);
             super::report_failure(turn, "sweep", partition.folder(), error);
         }

@@ -69,6 +69,7 @@ impl Tiering {
     ) -> impl Iterator<Item = &'a Partition> + 'a {
         table.iter().filter(|partition| {
             partition.lost_objects(image).next().is_some()
+                || partition.read_failure() == Some(Cause::Corrupt)
                 || partition.leading().is_some() && partition.has_gap()
         })
     }

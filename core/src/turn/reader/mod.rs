@@ -47,6 +47,10 @@ pub(crate) enum Owner {
     Comparison {
         is_remote: bool,
     },
+    /// The repetition of a failed read of an object.
+    Recheck {
+        min_timestamp: Option<i64>,
+    },
     /// Consumers of an offset that is only in the object store.
     Fetch,
     /// A share group. Without `has_records`, a local read has only the batch headers.

@@ -44,9 +44,11 @@ impl Client {
         match owner {
             Owner::Search(search) => Self::Connection(search.request.conn),
             Owner::Share { group, .. } => Self::Group(group.clone()),
-            Owner::Fetch | Owner::Comparison { .. } | Owner::Groups(_) | Owner::Transactions(_) => {
-                Self::Consumers
-            }
+            Owner::Fetch
+            | Owner::Recheck { .. }
+            | Owner::Comparison { .. }
+            | Owner::Groups(_)
+            | Owner::Transactions(_) => Self::Consumers,
         }
     }
 }

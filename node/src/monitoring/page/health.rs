@@ -33,6 +33,11 @@ impl Page {
                 status.lost_objects,
             ),
             (
+                "highwater_remote_partitions_unreadable",
+                "Tiered partitions for which a read of an object has failed on this broker, and has not succeeded since.",
+                status.unreadable_objects,
+            ),
+            (
                 "highwater_remote_store_failing",
                 "1 if the object store is unreachable or full, or rejects this broker.",
                 status.is_store_failing.into(),
