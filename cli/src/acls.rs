@@ -6,9 +6,10 @@ use highwater_core::security::{CLUSTER_NAME, Operation, Pattern, Permission, Res
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::create_acls_request::AclCreation;
 use highwater_core::wire::generated::delete_acls_request::DeleteAclsFilter;
-use highwater_core::wire::generated::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
+use highwater_core::wire::generated::{CreateAclsRequest, DeleteAclsRequest};
 use serde_json::{Value, json};
 
+use crate::ops::acls::list;
 use crate::out::Failure;
 use crate::reach::Reach;
 
@@ -21,10 +22,6 @@ const COLUMNS: [&str; 7] = [
     "name",
     "host",
 ];
-
-/// In a filter: any value, and any pattern that applies to the name.
-const ANY: i8 = 1;
-const MATCH: i8 = 2;
 
 #[derive(Args, Debug)]
 pub(crate) struct Acls {
@@ -193,7 +190,7 @@ pub(crate) async fn acls(command: Acls) -> Result<(), Failure> {
         Command::List {
             principal,
             resources,
-        } => list(client, principal, &resources).await?,
+        } => list(client, principal, resources.all()).await?,
         Command::Add(selection) => add(client, selection.acls()?).await?,
         Command::Remove(selection) => remove(client, selection.acls()?).await?,
     };
@@ -202,10 +199,6 @@ pub(crate) async fn acls(command: Acls) -> Result<(), Failure> {
     let mut out = command.reach.out();
     out.rows(&COLUMNS, &Vec::from_iter(acls.iter().map(row)))?;
     out.flush()
-}
-
-pub(crate) async fn every(client: &mut Client) -> Result<Vec<AclCreation>, Failure> {
-    list(client, None, &Resources::default()).await
 }
 
 pub(crate) fn row(acl: &AclCreation) -> Value {
@@ -227,53 +220,6 @@ pub(crate) fn row(acl: &AclCreation) -> Value {
 pub(crate) fn first_error<'a>(mut rows: impl Iterator<Item = (i16, &'a Option<Str>)>) -> Verdict {
     rows.find(|(code, _)| *code != 0)
         .map_or((0, None), |(code, message)| (code, message.clone()))
-}
-
-async fn list(
-    client: &mut Client,
-    principal: Option<Str>,
-    resources: &Resources,
-) -> Result<Vec<AclCreation>, Failure> {
-    let mut filters = Vec::from_iter(
-        resources
-            .all()
-            .into_iter()
-            .map(|(resource, name)| (resource as i8, Some(name))),
-    );
-    if filters.is_empty() {
-        filters.push((ANY, None));
-    }
-    let mut acls = Vec::new();
-    for (resource_type_filter, resource_name_filter) in filters {
-        let request = DescribeAclsRequest {
-            resource_type_filter,
-            resource_name_filter,
-            pattern_type_filter: MATCH,
-            principal_filter: principal.clone(),
-            host_filter: None,
-            operation: ANY,
-            permission_type: ANY,
-            ..Default::default()
-        };
-        let response = client
-            .ask(Whom::Anyone, "list ACLs", &request, |response| {
-                (response.error_code, response.error_message.clone())
-            })
-            .await?;
-        for resource in response.resources {
-            acls.extend(resource.acls.into_iter().map(|acl| AclCreation {
-                resource_type: resource.resource_type,
-                resource_name: resource.resource_name.clone(),
-                resource_pattern_type: resource.pattern_type,
-                principal: acl.principal,
-                host: acl.host,
-                operation: acl.operation,
-                permission_type: acl.permission_type,
-                ..Default::default()
-            }));
-        }
-    }
-    Ok(acls)
 }
 
 async fn add(

@@ -1,32 +1,22 @@
 //! `highwater cluster`.
 
-mod can_stop;
-mod groups_ahead;
-pub(crate) mod health;
-pub(crate) mod log_dirs;
-pub(crate) mod moves;
-mod quarantined;
+mod health;
+mod log_dirs;
+mod moves;
 mod quorum;
 pub(crate) mod rebalance;
-mod reports;
 mod upgrade;
 
-use std::collections::BTreeSet;
-
 use clap::{Args, Subcommand};
-use highwater_client::{Client, Error, Topic, Whom};
-use highwater_core::wire::generated::{
-    ApiVersionsRequest, DescribeClusterRequest, UnregisterBrokerRequest,
-};
-use serde_json::{Value, json};
+use highwater_client::{Client, Whom};
+use highwater_core::wire::generated::UnregisterBrokerRequest;
+use serde_json::json;
 
-use crate::out::{Failure, Out, cell};
+use crate::ops::brokers::{self, Brokers, Feature, features};
+use crate::ops::quorum::Quorum;
+use crate::out::{Failure, Out, cell, to_rows};
 use crate::reach::Reach;
-use quorum::Quorum;
 use rebalance::Goal;
-
-/// The resource type of a broker's configs.
-const BROKER_RESOURCE: i8 = 4;
 
 #[derive(Args, Debug)]
 pub(crate) struct Cluster {
@@ -108,7 +98,7 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
 }
 
 async fn unregister(client: &mut Client, out: &mut Out, id: i32) -> Result<(), Failure> {
-    let topics = crate::complete::topics(client).await?;
+    let topics = crate::ops::complete::topics(client).await?;
     let replicas = topics
         .iter()
         .flat_map(|topic| &topic.partitions)
@@ -133,73 +123,11 @@ async fn unregister(client: &mut Client, out: &mut Out, id: i32) -> Result<(), F
     out.flush()
 }
 
-/// The brokers of a cluster, as rows.
-struct Brokers {
-    cluster_id: String,
-    controller: Option<i32>,
-    live: Vec<Value>,
-    dead: Vec<Value>,
-}
-
-async fn brokers(client: &mut Client, topics: &[Topic]) -> Result<Brokers, Failure> {
-    let mut request = DescribeClusterRequest {
-        endpoint_type: 1,
-        include_fenced_brokers: true,
-        ..DescribeClusterRequest::default()
-    };
-    let mut response = loop {
-        let asked = client.ask(
-            Whom::Anyone,
-            "cannot describe the cluster",
-            &request,
-            |response| (response.error_code, response.error_message.clone()),
-        );
-        match asked.await {
-            // Before Kafka 4.0 the request has no such field (KIP-1073).
-            Err(Error::Protocol(_)) if request.include_fenced_brokers => {
-                request.include_fenced_brokers = false
-            }
-            other => break other?,
-        }
-    };
-    response.brokers.sort_by_key(|broker| broker.broker_id);
-    let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-    let mut unlisted: BTreeSet<i32> = partitions
-        .flat_map(|partition| partition.replica_nodes.iter().copied())
-        .collect();
-    let (mut live, mut dead) = (Vec::new(), Vec::new());
-    for broker in &response.brokers {
-        unlisted.remove(&broker.broker_id);
-        let rows = if broker.is_fenced {
-            &mut dead
-        } else {
-            &mut live
-        };
-        rows.push(json!({
-            "broker": broker.broker_id,
-            "address": format!("{}:{}", broker.host, broker.port),
-            "rack": broker.rack.as_deref(),
-            "state": if broker.is_fenced { "fenced" } else { "up" },
-        }));
-    }
-    dead.extend(
-        unlisted
-            .iter()
-            .map(|id| json!({"broker": id, "address": null, "rack": null, "state": "down"})),
-    );
-    Ok(Brokers {
-        cluster_id: response.cluster_id.to_string(),
-        controller: (response.controller_id >= 0).then_some(response.controller_id),
-        live,
-        dead,
-    })
-}
-
 async fn describe(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
-    let topics = crate::topics::every(client).await?;
-    let brokers = brokers(client, &topics).await?;
+    let topics = crate::ops::topics::every(client).await?;
+    let brokers = brokers::list(client, &topics).await?;
     // Without a controller there is all the more reason to see which brokers are up.
-    let (quorum, fault) = match quorum::describe(client).await {
+    let (quorum, fault) = match crate::ops::quorum::describe(client).await {
         Ok(quorum) => (quorum, None),
         Err(fault) => (Quorum::default(), Some(Failure::from(fault))),
     };
@@ -216,11 +144,11 @@ fn show(
     brokers: &Brokers,
     controller: Option<i32>,
     quorum: &Quorum,
-    features: &[Value],
+    features: &[Feature],
 ) -> Result<(), Failure> {
     let (voters, observers) = (
-        quorum.rows("voter", &quorum.voters),
-        quorum.rows("observer", &quorum.observers),
+        quorum::rows("voter", &quorum.progress(&quorum.voters)),
+        quorum::rows("observer", &quorum.progress(&quorum.observers)),
     );
     if out.is_json() {
         return out.json(&json!({
@@ -241,7 +169,7 @@ fn show(
     out.line("")?;
     out.rows(
         &["broker", "address", "rack", "state"],
-        &[&brokers.live[..], &brokers.dead[..]].concat(),
+        &[to_rows(&brokers.live), to_rows(&brokers.dead)].concat(),
     )?;
     for (columns, rows) in [
         (
@@ -258,7 +186,7 @@ fn show(
             ],
             &observers,
         ),
-        (&["feature", "level"], features),
+        (&["feature", "level"], &to_rows(features)),
     ] {
         if !rows.is_empty() {
             out.line("")?;
@@ -266,27 +194,4 @@ fn show(
         }
     }
     Ok(())
-}
-
-/// At which levels the cluster uses what not every version can do (KIP-584).
-pub(crate) async fn features(client: &mut Client) -> Result<Vec<Value>, Failure> {
-    let request = ApiVersionsRequest {
-        client_software_name: "highwater".into(),
-        client_software_version: env!("CARGO_PKG_VERSION").into(),
-        ..ApiVersionsRequest::default()
-    };
-    let answer = client
-        .ask(
-            Whom::Anyone,
-            "cannot read the feature levels",
-            &request,
-            |answer| (answer.error_code, None),
-        )
-        .await?;
-    let mut features = answer.finalized_features;
-    features.sort_by(|a, b| a.name.cmp(&b.name));
-    let features = features
-        .iter()
-        .map(|one| json!({"feature": one.name.as_str(), "level": one.max_version_level}));
-    Ok(features.collect())
 }

@@ -5,7 +5,7 @@ pub(crate) mod json;
 mod lag;
 mod offsets_file;
 pub(crate) mod redrive;
-pub(crate) mod reset;
+mod reset;
 
 use clap::{Args, Subcommand};
 use highwater_client::{Client, Error, Whom};
@@ -16,6 +16,7 @@ use highwater_core::wire::generated::offset_delete_request::{
 use serde_json::json;
 
 use crate::ops::groups::{self, delete_group};
+use crate::ops::redrive::Redrive;
 use crate::ops::{queues, share};
 use crate::out::{Failure, Out, warn};
 use crate::reach::Reach;
@@ -83,7 +84,7 @@ enum Command {
     /// Each becomes a new record at the end of its partition, so every other group of that topic sees the record again, and in a
     /// compacted topic it replaces the key's current value. The dead letters stay in their topic. The progress is saved as the offsets
     /// of the consumer group GROUP.highwater-redrive, so the next run sends only new dead letters.
-    Redrive(redrive::Redrive),
+    Redrive(Redrive),
 }
 
 pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {

@@ -2,7 +2,6 @@
 
 mod acls;
 mod cluster;
-mod complete;
 mod configs;
 mod console;
 mod consume;

@@ -138,6 +138,10 @@ fn table(columns: &[&str], rows: &[Value]) -> Vec<String> {
     aligned.collect()
 }
 
+pub(crate) fn to_rows(items: &[impl serde::Serialize]) -> Vec<Value> {
+    items.iter().map(|item| serde_json::json!(item)).collect()
+}
+
 /// What people see of a value.
 pub(crate) fn cell(value: &Value) -> String {
     match value {

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::groups::{describe, redrive};
 use crate::ops::queues::delete::Deletion;
 use crate::ops::queues::{check_queue, create, dead_letters, is_queue, peek, purge};
+use crate::ops::redrive::{MAX_BATCH_BYTES, Redrive};
 use crate::ops::{groups, share};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
@@ -42,7 +43,7 @@ enum Command {
     /// Delete a queue's jobs. Workers finish the jobs that they hold, and dead letters stay.
     Purge(purge::Purge),
     /// Send a queue's dead letters back to it, as new jobs.
-    Redrive(redrive::Redrive),
+    Redrive(Redrive),
     /// Permanently delete a queue that has no workers: its jobs, its dead letters, its groups and its configs.
     Delete {
         /// The queue.
@@ -149,8 +150,7 @@ async fn peek(
         }
         row
     };
-    let (rows, is_complete) =
-        peek::peek(client, queue, count, redrive::MAX_BATCH_BYTES, row).await?;
+    let (rows, is_complete) = peek::peek(client, queue, count, MAX_BATCH_BYTES, row).await?;
     if rows.is_empty() && is_complete && !out.is_json() {
         return out.line("no unfinished jobs");
     }

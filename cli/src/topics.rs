@@ -9,21 +9,14 @@ mod restore;
 use std::num::NonZeroUsize;
 
 use clap::{Args, Subcommand};
-use highwater_client::{Client, Error, Topic, Whom};
-use highwater_core::wire::generated::{DeleteTopicsRequest, MetadataRequest};
+use highwater_client::{Client, Topic};
 use serde_json::{Value, json};
 
-use crate::cluster::log_dirs;
 use crate::cluster::rebalance::{self, Goal};
+use crate::ops::log_dirs;
+use crate::ops::topics::{TIMEOUT_MS, delete_topic, every, name};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
-
-pub(crate) use create::{Create, create_topic};
-pub(crate) use delete_records::advance_log_start;
-pub(crate) use describe::{document, is_offline};
-
-/// How long the broker may take before it responds with REQUEST_TIMED_OUT.
-const TIMEOUT_MS: i32 = 30_000;
 
 const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 
@@ -146,56 +139,12 @@ async fn list(
     out.rows(&columns, &rows)
 }
 
-/// Returns all topics, sorted by name, with their partitions in order.
-pub(crate) async fn every(client: &mut Client) -> Result<Vec<Topic>, Failure> {
-    let request = MetadataRequest {
-        topics: None,
-        allow_auto_topic_creation: false,
-        ..MetadataRequest::default()
-    };
-    let response = client
-        .ask(
-            Whom::Anyone,
-            "cannot list the topics",
-            &request,
-            |response| (response.error_code, None),
-        )
-        .await?;
-    let mut topics = response.topics;
-    topics.sort_by(|a, b| a.name.cmp(&b.name));
-    for topic in &mut topics {
-        topic
-            .partitions
-            .sort_by_key(|partition| partition.partition_index);
-    }
-    Ok(topics)
-}
-
-pub(crate) fn name(topic: &Topic) -> &str {
-    topic.name.as_deref().unwrap_or_default()
-}
-
 fn summary(topic: &Topic) -> Value {
     json!({
         "topic": topic.name.as_deref(),
         "partitions": topic.partitions.len(),
         "replicas": topic.partitions.first().map_or(0, |one| one.replica_nodes.len()),
     })
-}
-
-pub(crate) async fn delete_topic(client: &mut Client, name: &str) -> Result<(), Error> {
-    let request = DeleteTopicsRequest {
-        topic_names: vec![name.into()],
-        timeout_ms: TIMEOUT_MS,
-        ..DeleteTopicsRequest::default()
-    };
-    let what = format!("cannot delete topic {name}");
-    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
-        response.responses.first().map_or((-1, None), |one| {
-            (one.error_code, one.error_message.clone())
-        })
-    });
-    asked.await.map(drop)
 }
 
 async fn delete(

@@ -1,20 +1,14 @@
 //! `highwater transactions`: the tools of KIP-664.
 
-pub(crate) mod audit;
+mod fence;
 mod hanging;
 
-use std::collections::BTreeMap;
-
 use clap::{Args, Subcommand};
-use highwater_client::{Client, Error, Whom};
-use highwater_core::wire::generated::describe_producers_request::TopicRequest;
+use highwater_client::Client;
 use highwater_core::wire::generated::describe_producers_response::ProducerState;
-use highwater_core::wire::generated::{
-    DescribeProducersRequest, DescribeTransactionsRequest, ListTransactionsRequest,
-    describe_transactions_response, list_transactions_response,
-};
 use serde_json::{Value, json};
 
+use crate::ops::transactions::{describe, list, producers};
 use crate::out::{Failure, Out, cell};
 use crate::reach::Reach;
 use crate::time;
@@ -96,37 +90,10 @@ pub(crate) async fn transactions(command: Transactions) -> Result<(), Failure> {
             out.rows(&PRODUCER_COLUMNS, &rows)?;
         }
         Command::FindHanging(command) => hanging::find(client, out, &command).await?,
-        Command::Fence { id } => audit::fence(client, out, &id).await?,
+        Command::Fence { id } => fence::fence(client, out, &id).await?,
         Command::Abort(command) => hanging::abort(client, out, &command).await?,
     }
     out.flush()
-}
-
-/// Returns the transactions of these producers, or of all, with their coordinators' IDs.
-async fn list(
-    client: &mut Client,
-    producers: &[i64],
-) -> Result<Vec<(i32, list_transactions_response::TransactionState)>, Error> {
-    let request = ListTransactionsRequest {
-        producer_id_filters: producers.to_vec(),
-        ..ListTransactionsRequest::default()
-    };
-    let mut found = BTreeMap::new();
-    for broker in client.brokers().await? {
-        let what = format!("cannot list the transactions of broker {broker}");
-        let response = client
-            .ask(Whom::Broker(broker), &what, &request, |response| {
-                (response.error_code, None)
-            })
-            .await?;
-        found.extend(
-            response
-                .transaction_states
-                .into_iter()
-                .map(|state| (state.transactional_id.clone(), (broker, state))),
-        );
-    }
-    Ok(found.into_values().collect())
 }
 
 async fn show_list(client: &mut Client, out: &mut Out, states: &[String]) -> Result<(), Failure> {
@@ -149,25 +116,6 @@ async fn show_list(client: &mut Client, out: &mut Out, states: &[String]) -> Res
         &["transactional_id", "state", "producer_id", "coordinator"],
         &rows.collect::<Vec<_>>(),
     )
-}
-
-async fn describe(
-    client: &mut Client,
-    id: &str,
-) -> Result<describe_transactions_response::TransactionState, Error> {
-    let request = DescribeTransactionsRequest {
-        transactional_ids: vec![id.into()],
-    };
-    let asked = client.ask_transaction_coordinator(id, &request, |response| {
-        (
-            response
-                .transaction_states
-                .first()
-                .map_or(-1, |state| state.error_code),
-            None,
-        )
-    });
-    Ok(asked.await?.transaction_states.remove(0))
 }
 
 async fn show_transaction(client: &mut Client, out: &mut Out, id: &str) -> Result<(), Failure> {
@@ -204,43 +152,6 @@ fn timestamp(out: &Out, ms: i64) -> Value {
         _ if out.is_json() => ms.into(),
         _ => time::moment(ms).into(),
     }
-}
-
-async fn producers(
-    client: &mut Client,
-    topic: &str,
-    partition: i32,
-) -> Result<Vec<ProducerState>, Error> {
-    let request = DescribeProducersRequest {
-        topics: vec![TopicRequest {
-            name: topic.into(),
-            partition_indexes: vec![partition],
-        }],
-    };
-    let what = format!("cannot describe the producers of {topic}-{partition}");
-    let asked = client.ask(
-        Whom::Leader(topic, partition),
-        &what,
-        &request,
-        |response| {
-            let result = response
-                .topics
-                .first()
-                .and_then(|topic| topic.partitions.first());
-            result.map_or((-1, None), |result| {
-                (result.error_code, result.error_message.clone())
-            })
-        },
-    );
-    let mut producers = asked
-        .await?
-        .topics
-        .remove(0)
-        .partitions
-        .remove(0)
-        .active_producers;
-    producers.sort_by_key(|producer| producer.producer_id);
-    Ok(producers)
 }
 
 const PRODUCER_COLUMNS: [&str; 7] = [

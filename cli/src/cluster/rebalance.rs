@@ -14,12 +14,13 @@ use highwater_core::wire::generated::{
 };
 use serde_json::{Value, json};
 
-use super::moves::{self, Order};
-use super::reports::Reports;
-use super::{BROKER_RESOURCE, log_dirs};
-use crate::complete;
+use super::moves;
+use crate::ops::brokers::{self, BROKER_RESOURCE, State};
+use crate::ops::moves::{Order, list, submit};
+use crate::ops::reports::Reports;
+use crate::ops::{complete, log_dirs, topics};
 use crate::out::{Failure, Out};
-use crate::{topics, units};
+use crate::units;
 
 #[derive(Args, Debug)]
 pub(crate) struct Options {
@@ -63,7 +64,7 @@ pub(crate) async fn run(
     options: &Options,
 ) -> Result<(), Failure> {
     let topics = topics::every(client).await?;
-    if let running @ 1.. = moves::list(client, &topics).await?.len() {
+    if let running @ 1.. = list(client, &topics).await?.len() {
         return Err(Failure::Said(format!(
             "{running} reassignments are in progress: wait with `highwater cluster moves --wait`, or cancel them with --cancel"
         )));
@@ -88,7 +89,7 @@ pub(crate) async fn run(
         )
     };
     let orders: Vec<Order> = changes.iter().map(order).collect();
-    moves::submit(client, &orders).await?;
+    submit(client, &orders).await?;
     if let Goal::Drain(id) = goal {
         cordon(client, id).await?;
     }
@@ -112,12 +113,12 @@ async fn inventory(
     topics: &[Topic],
     goal: Goal<'_>,
 ) -> Result<Inventory, Failure> {
-    let described = super::brokers(client, topics).await?;
+    let described = brokers::list(client, topics).await?;
     let (mut brokers, mut free, mut sizes) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
     for row in described.live.iter().chain(&described.dead) {
-        let id = row["broker"].as_i64().expect("`brokers` writes it") as i32;
+        let id = row.id;
         let mut usage = Usage::Keep;
-        if row["state"] == "up" {
+        if row.state == State::Up {
             let directories = log_dirs::read(client, id).await?;
             for (topic, number, bytes) in directories.iter().flat_map(log_dirs::replicas) {
                 let size: &mut u64 = sizes.entry((topic.to_owned(), number)).or_default();
@@ -146,8 +147,9 @@ async fn inventory(
         };
         brokers.push(Broker {
             id,
-            rack: row["rack"]
-                .as_str()
+            rack: row
+                .rack
+                .as_deref()
                 .filter(|_| goal != Goal::Balance { ignore_racks: true })
                 .map(str::to_owned),
             usage,

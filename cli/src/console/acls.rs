@@ -2,10 +2,13 @@
 
 use super::api::Outcome;
 use super::routes::Call;
-use crate::acls;
+use crate::{acls, ops};
 
 pub(super) async fn list(Call { client, params, .. }: Call<'_>) -> Outcome {
-    let (mut acls, matches) = (acls::every(client).await?, params.filter());
+    let (mut acls, matches) = (
+        ops::acls::list(client, None, Vec::new()).await?,
+        params.filter(),
+    );
     acls.retain(|acl| matches(&acl.principal) || matches(&acl.resource_name));
     acls.sort_by_key(|acl| {
         (

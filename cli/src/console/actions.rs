@@ -18,13 +18,12 @@ use super::records;
 use super::routes::Call;
 use super::scan::MAX_BATCH_BYTES;
 use super::topics::resource;
-use crate::groups::redrive::{self, Redrive};
-use crate::groups::reset::{self, Reset};
 use crate::ops::configs::{self, DELETE, SET, effects};
-use crate::ops::reset::Effect;
+use crate::ops::redrive::{self, Redrive};
+use crate::ops::reset::{self, Effect, Movement, Reset, Target};
+use crate::ops::topics::{self, NewTopic};
 use crate::ops::{groups, lag, queues};
 use crate::out::{cell, collect_warnings, warn};
-use crate::topics::{self, Create};
 use crate::{record_json, text, time};
 
 /// A longer redrive stops and saves its progress, before the browser's connection is closed.
@@ -67,16 +66,14 @@ pub(super) async fn create_topic(Call { client, params, .. }: Call<'_>) -> Outco
         crate::configs::pair(line).map_err(|why| format!("line {number} of the configs: {why}"))
     });
     let pairs = pairs.collect::<Result<_, _>>().map_err(ApiError::invalid)?;
-    topics::create_topic(
-        client,
-        Create::new(
-            name,
-            params.parsed("partitions")?,
-            params.parsed("replicas")?,
-            pairs,
-        ),
-    )
-    .await?;
+    let new = NewTopic {
+        name: name.to_owned(),
+        partitions: params.parsed("partitions")?,
+        replicas: params.parsed("replicas")?,
+        configs: pairs,
+        ..NewTopic::default()
+    };
+    topics::create_topic(client, new).await?;
     // The topic's page comes next, so this waits until a broker's metadata has the topic.
     client.topic(name, true).await?;
     done(format!("created topic {name}"))
@@ -251,9 +248,7 @@ async fn fingerprint(
     after: &Committed,
 ) -> Result<String, ApiError> {
     let mut hasher = DefaultHasher::new();
-    json!(reset::rows(before, after))
-        .to_string()
-        .hash(&mut hasher);
+    reset::changes(before, after).hash(&mut hasher);
     for topic in after.keys() {
         client.topic(topic, false).await?.topic_id.hash(&mut hasher);
     }
@@ -263,6 +258,12 @@ async fn fingerprint(
 /// The confirmed reset sets the offsets that were shown, although a position such as `end` has moved since.
 pub(super) async fn reset_offsets(Call { client, params, .. }: Call<'_>) -> Outcome {
     let name = params.required("name")?;
+    let request = |target, dry_run| Reset {
+        group: name,
+        target,
+        share: false,
+        dry_run,
+    };
     if let Some(confirm) = params.get("confirm") {
         let shown = serde_json::from_str::<(Committed, String)>(confirm).ok();
         let shown = shown.filter(|(offsets, _)| {
@@ -270,22 +271,24 @@ pub(super) async fn reset_offsets(Call { client, params, .. }: Call<'_>) -> Outc
         });
         let (offsets, shown) = shown
             .ok_or_else(|| ApiError::invalid("'confirm' must be the value from the preview"))?;
-        let check = Reset::to_offsets(name, offsets.clone(), true);
+        let check = request(Target::Offsets(offsets.clone()), true);
         let (before, after) = collect_warnings(reset::run(client, &check)).await.0?;
         check_unchanged(&shown, &fingerprint(client, &before, &after).await?)?;
-        reset::run(client, &Reset::to_offsets(name, offsets, false)).await?;
+        reset::run(client, &request(Target::Offsets(offsets), false)).await?;
         return done(format!("reset the offsets of group {name}"));
     }
     let to = position(params.required("to")?)?;
-    let reset = Reset::preview(name, params.get("topic"), to).map_err(ApiError::invalid)?;
+    let selection = params.get("topic").map(reset::selection).transpose();
+    let selections = Vec::from_iter(selection.map_err(ApiError::invalid)?);
+    let reset = request(Target::Selected(selections, Movement::To(to)), true);
     let (before, after) = reset::run(client, &reset).await?;
     let summary = Effect::read(client, name, &before, &after)
         .await?
         .summary(name);
-    let mut rows = reset::rows(&before, &after);
-    for row in &mut rows {
-        row["after"] = row["now"].take();
-    }
+    let rows = Vec::from_iter(reset::changes(&before, &after).iter().map(|it| {
+        // `now` is a released key.
+        json!({"topic": it.topic, "partition": it.partition, "before": it.before, "after": it.after, "now": null})
+    }));
     let confirm = json!([after, fingerprint(client, &before, &after).await?]);
     preview(
         summary,

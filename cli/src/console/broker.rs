@@ -1,17 +1,12 @@
 //! The view of one broker.
 
-use highwater_client::{Client, Whom};
-use highwater_core::health::VERSION;
-use highwater_core::metadata::ResourceType;
-use highwater_core::wire::generated::DescribeConfigsRequest;
-use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use serde_json::json;
 
 use super::api::{ApiError, Outcome};
 use super::routes::Call;
-use crate::cluster::log_dirs;
+use crate::ops::brokers::version;
+use crate::ops::{log_dirs, topics};
 use crate::out::warn;
-use crate::topics;
 
 pub(super) async fn describe(Call { client, params, .. }: Call<'_>) -> Outcome {
     let id: i32 = params
@@ -38,27 +33,4 @@ pub(super) async fn describe(Call { client, params, .. }: Call<'_>) -> Outcome {
         "replicas": replicas.count(),
         "directories": Vec::from_iter(directories),
     }))
-}
-
-/// Apache Kafka and releases before 0.4.0 do not report one.
-async fn version(client: &mut Client, broker: i32) -> Option<String> {
-    let request = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: ResourceType::Broker as i8,
-            resource_name: broker.to_string().into(),
-            configuration_keys: Some(vec![VERSION.into()]),
-        }],
-        ..DescribeConfigsRequest::default()
-    };
-    let response = client.once(Whom::Broker(broker), &request).await.ok()?;
-    Some(
-        response
-            .results
-            .first()?
-            .configs
-            .first()?
-            .value
-            .as_ref()?
-            .to_string(),
-    )
 }

@@ -14,8 +14,10 @@ pub(super) async fn overview(call: Call<'_>) -> Outcome {
     let (health, survey) = tokio::join!(call.session.health(), call.session.survey());
     let (health, survey) = (health?, survey?);
     let (mut document, mut counts) = (Map::new(), Map::new());
+    let mut fields = json!(*health.value);
+    fields["problems"] = json!(health.value.report.problems);
     // With a broker down, a list can name every partition of the cluster.
-    for (name, value) in health.value.as_object().into_iter().flatten() {
+    for (name, value) in fields.as_object().into_iter().flatten() {
         let shown = match value.as_array() {
             Some(items) if name != "brokers" => {
                 counts.insert(name.clone(), items.len().into());
@@ -26,7 +28,7 @@ pub(super) async fn overview(call: Call<'_>) -> Outcome {
         document.insert(name.clone(), shown);
     }
     // Without a quorum the check takes long, and the last verdict must not stand in for it.
-    let is_unknown = health.is_overdue && health.value["healthy"] == true;
+    let is_unknown = health.is_overdue && health.value.report.healthy;
     document.insert("is_unknown".to_owned(), is_unknown.into());
     if is_unknown {
         document.insert("healthy".to_owned(), false.into());

@@ -13,9 +13,10 @@ use super::api::{ApiError, Outcome, PAGE_ROWS, Params, position};
 use super::routes::{Call, State};
 use super::scan::Scan;
 use super::schemas::Decoding;
+use crate::ops::topics;
 use crate::out::warn;
 use crate::position::{Position, resolve};
-use crate::{record_json, topics, units};
+use crate::{record_json, units};
 
 const DEFAULT_BUDGET: u64 = 16 << 20;
 const MAX_BUDGET: u64 = 256 << 20;

@@ -8,7 +8,6 @@ use std::time::Duration;
 use highwater::http::header::{COOKIE, HOST, HeaderValue, ORIGIN};
 use highwater::http::{Request, StatusCode};
 use highwater_io_real::{clock, entropy};
-use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_local;
 
@@ -17,7 +16,7 @@ use super::cache::{Cache, Loaded};
 use super::connect::{Connector, Pool};
 use super::history::History;
 use super::survey::{self, Survey};
-use crate::cluster::health;
+use crate::ops::health;
 use crate::{time, web};
 
 const MAX_SESSIONS: usize = 32;
@@ -47,7 +46,7 @@ pub(super) struct Session {
     pub(super) history: RefCell<History>,
     pub(super) timestamps: RefCell<super::groups::Timestamps>,
     survey: Cache<Survey>,
-    health: Cache<Value>,
+    health: Cache<health::Overview>,
     began: Duration,
     last_used: Cell<Duration>,
     is_revoked: Cell<bool>,
@@ -107,7 +106,7 @@ impl Session {
         self.survey.get(load).await
     }
 
-    pub(super) async fn health(self: &Rc<Self>) -> Result<Loaded<Value>, ApiError> {
+    pub(super) async fn health(self: &Rc<Self>) -> Result<Loaded<health::Overview>, ApiError> {
         let session = Rc::clone(self);
         let load = async move {
             let read = async |client: &mut highwater_client::Client| {

@@ -9,13 +9,11 @@ use highwater_core::{ErrorCode, Offset};
 use highwater_io_real::clock;
 
 use super::api::ApiError;
-use crate::cluster::log_dirs;
 use crate::ops::figure::Figure;
 use crate::ops::groups::{self, Described, Listed};
 use crate::ops::lag::{self, Tracked};
-use crate::ops::share;
+use crate::ops::{log_dirs, share, topics};
 use crate::out::warn;
-use crate::topics;
 
 /// The shortest time over which a rate is measured. An action can cause two surveys within milliseconds.
 const MIN_RATE_INTERVAL: Duration = Duration::from_secs(2);

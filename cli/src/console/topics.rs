@@ -8,9 +8,8 @@ use serde_json::{Value, json};
 use super::api::{ApiError, Outcome, Params};
 use super::routes::Call;
 use super::survey::TopicRow;
-use crate::cluster::log_dirs;
 use crate::ops::configs::{self, Kind};
-use crate::topics;
+use crate::ops::{log_dirs, topics};
 
 fn row(topic: &TopicRow) -> Value {
     json!({
@@ -71,7 +70,8 @@ pub(super) async fn describe(Call { client, params, .. }: Call<'_>) -> Outcome {
     let (partitions, mut page) = params.page("page", &topic.partitions)?;
     topic.partitions = partitions.to_vec();
     let sizes = log_dirs::sizes_of(client, Some(&topic)).await?;
-    page["rows"] = topics::document(client, topic, Some(&sizes)).await?["partitions"].take();
+    let described = topics::describe::read(client, topic, Some(&sizes)).await?;
+    page["rows"] = json!(described.partitions);
     Ok(page)
 }
 

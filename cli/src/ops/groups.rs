@@ -13,8 +13,8 @@ use highwater_core::wire::generated::{
     StreamsGroupDescribeRequest, consumer_group_describe_response, describe_groups_response,
 };
 
+use crate::ops::topics;
 use crate::out::warn;
-use crate::topics;
 
 const UNSUPPORTED_VERSION: i16 = 35;
 pub(crate) const GROUP_ID_NOT_FOUND: i16 = 69;

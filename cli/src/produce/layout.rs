@@ -6,7 +6,7 @@ use highwater_client::{Topic, partition_of};
 use highwater_core::wire::Uuid;
 use highwater_io_real::clock;
 
-use crate::topics::is_offline;
+use crate::ops::topics::is_offline;
 
 /// After a topic has grown, a key can go to its former partition for this long.
 const MAX_AGE: Duration = Duration::from_secs(1);

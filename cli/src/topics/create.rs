@@ -2,24 +2,20 @@
 
 use clap::Args;
 use highwater_client::{Client, Whom};
+use highwater_core::wire::generated::CreatePartitionsRequest;
 use highwater_core::wire::generated::create_partitions_request::{
     CreatePartitionsAssignment, CreatePartitionsTopic,
 };
-use highwater_core::wire::generated::create_topics_request::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
-};
-use highwater_core::wire::generated::{CreatePartitionsRequest, CreateTopicsRequest};
 use serde_json::json;
 
 use super::{TIMEOUT_MS, summary};
 use crate::configs::pair;
 use crate::ops::configs::Pair;
+use crate::ops::topics::{NewTopic, create_topic};
 use crate::out::{Failure, Out};
 
-const TOPIC_ALREADY_EXISTS: i16 = 36;
-
 #[derive(Args, Debug)]
-pub(crate) struct Create {
+pub(super) struct Create {
     /// The topic name.
     topic: String,
     /// Number of partitions [default: the broker's num.partitions].
@@ -64,88 +60,21 @@ fn assignment(text: &str) -> Result<Assignment, String> {
     })
 }
 
-impl Create {
-    /// Returns the options for a new topic. `None` stands for the broker's default.
-    pub(crate) fn new(
-        topic: &str,
-        partitions: Option<i32>,
-        replicas: Option<i16>,
-        config: Vec<Pair>,
-    ) -> Self {
-        Self {
-            topic: topic.to_owned(),
-            partitions,
-            replicas,
-            replica_assignment: None,
-            config,
-            if_not_exists: false,
-        }
-    }
-
-    /// Returns the options for a topic that may exist already.
-    pub(crate) fn if_missing(
-        topic: &str,
-        partitions: i32,
-        replicas: Option<i16>,
-        config: Vec<Pair>,
-    ) -> Self {
-        Self {
-            if_not_exists: true,
-            ..Self::new(topic, Some(partitions), replicas, config)
-        }
-    }
-}
-
-/// Returns false if the topic exists and the options allow that.
-pub(crate) async fn create_topic(client: &mut Client, command: Create) -> Result<bool, Failure> {
-    let name = &command.topic;
-    let configs = command
-        .config
-        .into_iter()
-        .map(|(name, value)| CreatableTopicConfig {
-            name: name.into(),
-            value: Some(value.into()),
-        });
-    let assignments = (0..).zip(command.replica_assignment.unwrap_or_default().0);
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: name.as_str().into(),
-            num_partitions: command.partitions.unwrap_or(-1),
-            replication_factor: command.replicas.unwrap_or(-1),
-            assignments: assignments
-                .map(|(partition_index, broker_ids)| CreatableReplicaAssignment {
-                    partition_index,
-                    broker_ids,
-                })
-                .collect(),
-            configs: configs.collect(),
-            ..CreatableTopic::default()
-        }],
-        timeout_ms: TIMEOUT_MS,
-        ..CreateTopicsRequest::default()
-    };
-    let what = format!("cannot create topic {name}");
-    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
-        response.topics.first().map_or((-1, None), |one| {
-            (one.error_code, one.error_message.clone())
-        })
-    });
-    match asked.await {
-        Ok(_) => Ok(true),
-        Err(error) if command.if_not_exists && error.code() == Some(TOPIC_ALREADY_EXISTS) => {
-            Ok(false)
-        }
-        Err(error) => Err(error.into()),
-    }
-}
-
 pub(super) async fn create(
     client: &mut Client,
     out: &mut Out,
     command: Create,
 ) -> Result<(), Failure> {
     let (name, if_not_exists) = (&command.topic.clone(), command.if_not_exists);
-    let is_new = create_topic(client, command).await?;
+    let new = NewTopic {
+        name: command.topic,
+        partitions: command.partitions,
+        replicas: command.replicas,
+        assignment: command.replica_assignment.unwrap_or_default().0,
+        configs: command.config,
+        if_not_exists,
+    };
+    let is_new = create_topic(client, new).await?;
     // Older brokers do not return the partition count and the replication factor.
     let mut topic = summary(&client.topic(name, true).await?);
     if if_not_exists {

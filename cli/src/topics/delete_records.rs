@@ -1,15 +1,10 @@
 //! `highwater topics delete-records`.
 
 use clap::Args;
-use highwater_client::{Client, When, Whom};
-use highwater_core::Offset;
-use highwater_core::wire::generated::delete_records_request::{
-    DeleteRecordsPartition, DeleteRecordsTopic,
-};
-use highwater_core::wire::generated::{DeleteRecordsRequest, DeleteRecordsResponse};
+use highwater_client::{Client, When};
 use serde_json::json;
 
-use super::TIMEOUT_MS;
+use crate::ops::topics::advance_log_start;
 use crate::out::{Failure, Out};
 use crate::position::{Bounds, POSITION, Position, position};
 use crate::time;
@@ -86,40 +81,4 @@ pub(super) async fn delete(
         out.line("dry run: nothing was deleted")?;
     }
     failure.map_or(Ok(()), Err)
-}
-
-/// Returns the new log start offset.
-pub(crate) async fn advance_log_start(
-    client: &mut Client,
-    topic: &str,
-    partition: i32,
-    offset: Offset,
-) -> Result<Offset, Failure> {
-    let request = DeleteRecordsRequest {
-        topics: vec![DeleteRecordsTopic {
-            name: topic.into(),
-            partitions: vec![DeleteRecordsPartition {
-                partition_index: partition,
-                offset,
-            }],
-        }],
-        timeout_ms: TIMEOUT_MS,
-    };
-    let result = |response: &DeleteRecordsResponse| {
-        let result = response
-            .topics
-            .first()
-            .and_then(|topic| topic.partitions.first());
-        result.map_or((-1, -1), |result| (result.error_code, result.low_watermark))
-    };
-    let what = format!("cannot delete records from {topic}-{partition}");
-    let response = client
-        .ask(
-            Whom::Leader(topic, partition),
-            &what,
-            &request,
-            |response| (result(response).0, None),
-        )
-        .await?;
-    Ok(result(&response).1)
 }

@@ -1,17 +1,15 @@
 //! `highwater topics describe`.
 
-use std::collections::BTreeSet;
-
 use clap::Args;
-use highwater_client::{Client, Topic, When};
-use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
+use highwater_client::Client;
 use serde_json::{Value, json};
 
-use crate::cluster::log_dirs::{self, Sizes};
-use crate::cluster::moves::Adding;
 use crate::configs;
-use crate::ops::configs::{Setting, of_topic_if_allowed};
-use crate::out::{Failure, Out, warn};
+use crate::ops::log_dirs::{self};
+use crate::ops::moves::Adding;
+use crate::ops::topics::describe::{self, Description};
+use crate::ops::topics::is_offline;
+use crate::out::{Failure, Out, to_rows};
 
 #[derive(Args, Debug)]
 pub(super) struct Describe {
@@ -27,10 +25,6 @@ pub(super) struct Describe {
     /// Show the size in bytes of each partition's log on its leader.
     #[arg(long)]
     sizes: bool,
-}
-
-pub(crate) fn is_offline(partition: &Partition) -> bool {
-    partition.leader_id < 0
 }
 
 pub(super) async fn describe(
@@ -71,26 +65,42 @@ pub(super) async fn describe(
                 || (command.offline && is_offline(one))
         });
         if is_single || !topic.partitions.is_empty() {
-            documents.push(document(client, topic, sizes.as_ref()).await?);
+            documents.push(describe::read(client, topic, sizes.as_ref()).await?);
         }
     }
     if out.is_json() {
         return out.json(&if is_single {
-            documents.remove(0)
+            to_json(&documents[0])
         } else {
-            documents.into()
+            documents.iter().map(to_json).collect()
         });
     }
     print(out, command, &documents)
 }
 
-fn print(out: &mut Out, command: &Describe, documents: &[Value]) -> Result<(), Failure> {
-    let rows =
-        |document: &Value, field: &str| document[field].as_array().cloned().unwrap_or_default();
-    if documents
-        .iter()
-        .all(|document| rows(document, "partitions").is_empty())
-    {
+fn config_rows(document: &Description) -> Option<Vec<Value>> {
+    Some(
+        document
+            .configs
+            .as_ref()?
+            .iter()
+            .map(configs::row)
+            .collect(),
+    )
+}
+
+fn to_json(document: &Description) -> Value {
+    json!({
+        "topic": super::name(&document.topic),
+        "id": document.topic.topic_id.to_string(),
+        "internal": document.topic.is_internal,
+        "partitions": document.partitions,
+        "configs": config_rows(document),
+    })
+}
+
+fn print(out: &mut Out, command: &Describe, documents: &[Description]) -> Result<(), Failure> {
+    if documents.iter().all(|it| it.partitions.is_empty()) {
         return out.line(if command.under_replicated || command.offline {
             "no partitions match"
         } else {
@@ -113,105 +123,25 @@ fn print(out: &mut Out, command: &Describe, documents: &[Value]) -> Result<(), F
             out.line("")?;
         }
         if command.topics.len() != 1 {
-            out.text(&format!(
-                "topic {}",
-                document["topic"].as_str().unwrap_or_default()
-            ))?;
+            out.text(&format!("topic {}", super::name(&document.topic)))?;
         }
-        let is_tiered = rows(document, "partitions")
+        let is_tiered = document
+            .partitions
             .iter()
-            .any(|row| row.get("remote_bytes").is_some());
+            .any(|row| row.remote_bytes.is_some());
         out.rows(
             &columns[..if is_tiered {
                 columns.len()
             } else {
                 6 + usize::from(command.sizes)
             }],
-            &rows(document, "partitions"),
+            &to_rows(&document.partitions),
         )?;
-        let configs = rows(document, "configs");
+        let configs = config_rows(document).unwrap_or_default();
         if !configs.is_empty() {
             out.line("")?;
             out.rows(&configs::COLUMNS, &configs)?;
         }
     }
     Ok(())
-}
-
-/// Returns the partitions of `topic` with their offsets, and its configs.
-pub(crate) async fn document(
-    client: &mut Client,
-    mut topic: Topic,
-    sizes: Option<&Sizes>,
-) -> Result<Value, Failure> {
-    topic.partitions.sort_by_key(|one| one.partition_index);
-    let name = super::name(&topic);
-    // An offline partition has no offsets to show, but must not hide the others.
-    let online: Vec<i32> = topic
-        .partitions
-        .iter()
-        .filter(|one| !is_offline(one))
-        .map(|one| one.partition_index)
-        .collect();
-    let start = client.offsets_at_hand(name, &online, When::Start).await;
-    let end = client.offsets_at_hand(name, &online, When::End).await;
-    let partitions = topic.partitions.iter().map(|one| {
-        let mut row = json!({
-            "partition": one.partition_index,
-            "leader": (!is_offline(one)).then_some(one.leader_id),
-            "replicas": one.replica_nodes,
-            "in_sync": one.isr_nodes,
-            "start": start.get(&one.partition_index),
-            "end": end.get(&one.partition_index),
-        });
-        if let Some(sizes) = sizes {
-            row["bytes"] = json!(sizes.get(&(name.to_owned(), one.partition_index, one.leader_id)));
-        }
-        row
-    });
-    let mut partitions: Vec<Value> = partitions.collect();
-    let settings = of_topic_if_allowed(client, name).await?;
-    let configs = settings
-        .as_ref()
-        .map(|all| Value::from_iter(all.iter().map(configs::row)));
-    let enables = |one: &Setting| {
-        one.name == "remote.storage.enable"
-            && one
-                .value
-                .as_ref()
-                .is_some_and(|value| value.eq_ignore_ascii_case("true"))
-    };
-    if settings.iter().flatten().any(enables) {
-        add_tiered_sizes(client, &topic, &mut partitions).await;
-    }
-    Ok(
-        json!({"topic": name, "id": topic.topic_id.to_string(), "internal": topic.is_internal, "partitions": partitions, "configs": configs}),
-    )
-}
-
-/// Adds each partition's local and remote bytes and its upload lag, as far as its leader tells them.
-async fn add_tiered_sizes(client: &mut Client, topic: &Topic, rows: &mut [Value]) {
-    let online = topic.partitions.iter().filter(|one| !is_offline(one));
-    for leader in BTreeSet::from_iter(online.map(|one| one.leader_id)) {
-        let directories = log_dirs::read_of(client, leader, Some(topic))
-            .await
-            .inspect_err(|error| warn(&format!("sizes on broker {leader} are missing: {error}")));
-        let topics = directories
-            .into_iter()
-            .flatten()
-            .flat_map(|directory| directory.topics);
-        for sizes in topics
-            .filter(|one| &*one.name == super::name(topic))
-            .flat_map(|one| one.partitions)
-        {
-            let row = rows
-                .iter_mut()
-                .find(|row| row["partition"] == sizes.partition_index && row["leader"] == leader);
-            if let Some(row) = row.filter(|_| sizes.remote_size >= 0) {
-                row["bytes"] = sizes.partition_size.into();
-                row["remote_bytes"] = sizes.remote_size.into();
-                row["upload_lag"] = sizes.upload_lag_bytes.into();
-            }
-        }
-    }
 }

@@ -122,10 +122,10 @@ async fn describe_unclean(
     client: &mut Client,
     topics: &[TopicPartitions],
 ) -> Result<Option<Elections>, Failure> {
-    let can_describe = crate::cluster::features(client).await?.iter().any(|row| {
-        row["feature"] == METADATA_VERSION
-            && row["level"].as_i64() >= Some(RECOVERY_METADATA_VERSION.into())
-    });
+    let can_describe = crate::ops::brokers::features(client)
+        .await?
+        .iter()
+        .any(|row| row.name == METADATA_VERSION && row.level >= RECOVERY_METADATA_VERSION);
     if !can_describe {
         return Ok(None);
     }

@@ -3,21 +3,19 @@
 use std::time::Duration;
 
 use clap::Args;
-use highwater_client::{Client, Error, Whom};
+use highwater_client::{Client, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::generated::WriteTxnMarkersRequest;
-use highwater_core::wire::generated::describe_producers_response::ProducerState;
-use highwater_core::wire::generated::describe_transactions_response::TransactionState;
 use highwater_core::wire::generated::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
 use serde_json::json;
 
-use super::{PRODUCER_COLUMNS, describe, list, producer_row, producers};
+use super::{PRODUCER_COLUMNS, producer_row};
+use crate::ops::transactions::{describe, is_hanging, owner, producers};
+use crate::ops::{complete, topics};
 use crate::out::{Failure, Out, warn};
-use crate::{complete, time, topics};
-
-pub(super) const TRANSACTIONAL_ID_NOT_FOUND: i16 = 105;
+use crate::time;
 
 #[derive(Args, Debug)]
 pub(super) struct Find {
@@ -53,54 +51,6 @@ pub(super) struct Abort {
     /// The first offset of a hanging transaction, as `find-hanging` shows it.
     #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
     start_offset: Option<Offset>,
-}
-
-/// Returns the transactional ID under which a coordinator tracks the producer's transaction in this partition.
-async fn owner(
-    client: &mut Client,
-    topic: &str,
-    partition: i32,
-    producer: &ProducerState,
-) -> Result<Option<String>, Error> {
-    for (_, listed) in list(client, &[producer.producer_id]).await? {
-        let state = match describe(client, &listed.transactional_id).await {
-            Err(error) if error.code() == Some(TRANSACTIONAL_ID_NOT_FOUND) => continue,
-            other => other?,
-        };
-        if tracks(&state, (topic, partition), producer) {
-            return Ok(Some(listed.transactional_id.to_string()));
-        }
-    }
-    Ok(None)
-}
-
-/// Returns true if the coordinator will end the producer's transaction in a partition. A marker of an earlier epoch would be rejected.
-pub(super) fn tracks(
-    state: &TransactionState,
-    (topic, partition): (&str, i32),
-    producer: &ProducerState,
-) -> bool {
-    i32::from(state.producer_epoch) >= producer.producer_epoch
-        && (state.topics.iter())
-            .any(|one| one.topic.as_str() == topic && one.partitions.contains(&partition))
-}
-
-/// Returns true if a producer's transaction is still open in a partition, and no coordinator tracks it.
-pub(super) async fn is_hanging(
-    client: &mut Client,
-    topic: &str,
-    partition: i32,
-    producer: &ProducerState,
-) -> Result<bool, Error> {
-    if owner(client, topic, partition, producer).await?.is_some() {
-        return Ok(false);
-    }
-    // The transaction may have ended normally since the partition was read.
-    let transaction = |one: &ProducerState| (one.producer_id, one.current_txn_start_offset);
-    let current = producers(client, topic, partition).await?;
-    Ok(current
-        .iter()
-        .any(|one| transaction(one) == transaction(producer)))
 }
 
 pub(super) async fn find(

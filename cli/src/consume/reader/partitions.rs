@@ -90,7 +90,7 @@ impl Reader<'_> {
             if self.range.is_endless() && !partitions.is_empty() {
                 for one in self.client.topic(topic, false).await?.partitions {
                     let index = one.partition_index;
-                    if crate::topics::is_offline(&one) && partitions.contains(&index) {
+                    if crate::ops::topics::is_offline(&one) && partitions.contains(&index) {
                         warn(&format!(
                             "{topic}-{index} is not read until it has a leader"
                         ));

@@ -8,9 +8,9 @@ use highwater_core::ErrorCode;
 
 use super::{ASSIGN_ALL, DEAD_LETTER_TOPIC, is_queue};
 use crate::ops::configs::{self, Kind, Pair};
-use crate::ops::{groups, share};
+use crate::ops::{groups, share, topics};
 use crate::out::Failure;
-use crate::{time, topics};
+use crate::time;
 
 const LOCK_DURATION: &str = "share.record.lock.duration.ms";
 const JOB_TIMEOUT: &str = "share.queue.job.timeout.ms";
@@ -89,8 +89,14 @@ pub(crate) async fn create(client: &mut Client, command: &Create) -> Result<bool
     check_job_timeout(client, command).await?;
     configs::set_for_group(client, name, command.group_configs(dead_letters)).await?;
     for (topic, partitions, configs) in wanted {
-        let options =
-            topics::Create::if_missing(topic, partitions, command.replicas, pairs(&configs));
+        let options = topics::NewTopic {
+            name: topic.to_owned(),
+            partitions: Some(partitions),
+            replicas: command.replicas,
+            assignment: Vec::new(),
+            configs: pairs(&configs),
+            if_not_exists: true,
+        };
         if !topics::create_topic(client, options).await? {
             check_configs(client, topic, &configs).await?;
             check_layout(client, topic, partitions, command.replicas).await?;

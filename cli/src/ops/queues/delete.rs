@@ -9,9 +9,8 @@ use super::{
 use crate::ops::configs::{self, DELETE, Kind};
 use crate::ops::figure::Figure;
 use crate::ops::groups::{self, GROUP_ID_NOT_FOUND};
-use crate::ops::{lag, share};
+use crate::ops::{lag, share, topics};
 use crate::out::{Failure, warn};
-use crate::topics;
 
 /// What the deletion of a queue removes.
 pub(crate) struct Deletion {

@@ -12,9 +12,9 @@ use highwater_core::wire::live::describe_share_group_offsets_request::DescribeSh
 use highwater_core::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
 
 use super::check_queue;
-use crate::ops::share;
+use crate::ops::{share, topics};
 use crate::out::{Failure, warn};
-use crate::{time, topics};
+use crate::time;
 
 /// An unfinished job.
 pub(crate) struct Job {

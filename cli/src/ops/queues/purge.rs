@@ -6,8 +6,8 @@ use highwater_core::ErrorCode;
 
 use super::check_queue;
 use crate::ops::share;
+use crate::ops::topics::advance_log_start;
 use crate::out::Failure;
-use crate::topics::advance_log_start;
 
 #[derive(Args, Debug)]
 pub(crate) struct Purge {

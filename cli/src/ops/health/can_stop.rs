@@ -6,11 +6,10 @@ use highwater_client::{Client, Topic};
 use highwater_core::health::MAX_VOTER_SILENCE_MS;
 use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
 
-use super::quorum::{self, Quorum};
-use super::reports::Reports;
-use crate::ops::configs;
+use crate::ops::quorum::{self, Quorum};
+use crate::ops::reports::Reports;
+use crate::ops::{configs, topics};
 use crate::out::Failure;
-use crate::topics;
 
 const POLL_INTERVAL_MS: i64 = 100;
 

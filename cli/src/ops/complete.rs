@@ -16,7 +16,7 @@ const BACKOFF: Duration = Duration::from_millis(200);
 
 /// Returns all topics, or fails if the user may not see some.
 pub(crate) async fn topics(client: &mut Client) -> Result<Vec<Topic>, Failure> {
-    let list = async |client: &mut Client| crate::topics::every(client).await;
+    let list = async |client: &mut Client| crate::ops::topics::every(client).await;
     complete(client, None, (TOPIC_COUNT, "topics"), list).await
 }
 

@@ -13,8 +13,8 @@ use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
+use crate::ops::topics;
 use crate::out::warn;
-use crate::topics;
 
 /// How long a leader may take to read an object.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);

@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Committed, Error, Topic, When};
 
-use crate::ops::{groups, share};
+use crate::ops::{groups, share, topics};
 use crate::out::warn;
-use crate::topics;
 
 /// Returns them as `GROUP:TOPIC-PARTITION`, and whether it has checked all groups. It warns if not.
 pub(super) async fn find(

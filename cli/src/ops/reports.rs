@@ -11,20 +11,20 @@ use highwater_core::health::{
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 
-use super::BROKER_RESOURCE;
+use super::brokers::BROKER_RESOURCE;
 use crate::out::warn;
 
 /// The entries of each report, with the brokers that list them. Kafka and older releases report nothing.
 #[derive(Default)]
-pub(super) struct Reports {
+pub(crate) struct Reports {
     entries: BTreeMap<String, BTreeMap<String, BTreeSet<i32>>>,
     /// A broker has failed to respond, or has refused.
-    pub(super) is_incomplete: bool,
+    pub(crate) is_incomplete: bool,
 }
 
 impl Reports {
     /// Asks these brokers. A failure is only a warning, because the request needs DescribeConfigs on the cluster.
-    pub(super) async fn read(client: &mut Client, brokers: &[i32]) -> Self {
+    pub(crate) async fn read(client: &mut Client, brokers: &[i32]) -> Self {
         let mut reports = Self::default();
         for &broker in brokers {
             let keys = [
@@ -86,7 +86,7 @@ impl Reports {
     }
 
     /// Returns the replicas in a report, as `TOPIC-PARTITION@BROKER`.
-    pub(super) fn replicas(&self, report: &str) -> Vec<String> {
+    pub(crate) fn replicas(&self, report: &str) -> Vec<String> {
         self.entries(report)
             .flat_map(|(partition, brokers)| {
                 brokers.iter().map(move |id| format!("{partition}@{id}"))
@@ -95,7 +95,7 @@ impl Reports {
     }
 
     /// Returns true if the broker's replica of `TOPIC-PARTITION` is corrupt or has failed.
-    pub(super) fn is_faulty(&self, partition: &str, broker: i32) -> bool {
+    pub(crate) fn is_faulty(&self, partition: &str, broker: i32) -> bool {
         [CORRUPT_REPLICAS, FAILED_REPLICAS].iter().any(|report| {
             let brokers = self
                 .entries
@@ -106,25 +106,27 @@ impl Reports {
     }
 
     /// Returns true if the broker's replica of `TOPIC-PARTITION` has found an object lost.
-    pub(super) fn has_lost_object(&self, partition: &str, broker: i32) -> bool {
+    pub(crate) fn has_lost_object(&self, partition: &str, broker: i32) -> bool {
         (self.entries(LOST_OBJECTS))
             .any(|(listed, brokers)| listed == partition && brokers.contains(&broker))
     }
 
     /// Returns the entries that any broker has in a report.
-    pub(super) fn listed(&self, report: &str) -> Vec<&String> {
-        self.entries(report).map(|(entry, _)| entry).collect()
+    pub(crate) fn listed(&self, report: &str) -> Vec<String> {
+        self.entries(report)
+            .map(|(entry, _)| entry.clone())
+            .collect()
     }
 
     /// Returns the node ids that any broker has in a report.
-    pub(super) fn nodes(&self, report: &str) -> BTreeSet<i32> {
+    pub(crate) fn nodes(&self, report: &str) -> BTreeSet<i32> {
         self.entries(report)
             .filter_map(|(id, _)| id.parse().ok())
             .collect()
     }
 
     /// Returns the brokers whose object store is in this state, such as `failing`.
-    pub(super) fn with_store(&self, state: &str) -> BTreeSet<i32> {
+    pub(crate) fn with_store(&self, state: &str) -> BTreeSet<i32> {
         let brokers = self
             .entries
             .get(STORE)
@@ -133,7 +135,7 @@ impl Reports {
     }
 
     /// Returns the brokers that do not have the cluster's store. Before the cluster has one, that is the store of most brokers.
-    pub(super) fn with_wrong_store(&self) -> BTreeSet<i32> {
+    pub(crate) fn with_wrong_store(&self) -> BTreeSet<i32> {
         let mut wrong = self.with_store("wrong");
         let stores = self
             .entries(STORE)
@@ -148,7 +150,7 @@ impl Reports {
     }
 
     /// Returns each value of the defaults on which the brokers differ, as `KEY=VALUE@BROKER+BROKER`.
-    pub(super) fn differing_defaults(&self) -> Vec<String> {
+    pub(crate) fn differing_defaults(&self) -> Vec<String> {
         let entries = Vec::from_iter(self.entries(DEFAULTS));
         let by_key =
             entries.chunk_by(|one, next| one.0.split('=').next() == next.0.split('=').next());

@@ -1,0 +1,164 @@
+//! Lists, creates, deletes and trims topics.
+
+pub(crate) mod describe;
+
+use highwater_client::{Client, Error, Topic, Whom};
+use highwater_core::Offset;
+use highwater_core::wire::generated::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
+use highwater_core::wire::generated::delete_records_request::{
+    DeleteRecordsPartition, DeleteRecordsTopic,
+};
+use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
+use highwater_core::wire::generated::{
+    CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
+    MetadataRequest,
+};
+
+use super::configs::Pair;
+use crate::out::Failure;
+
+/// How long the broker may take before it responds with REQUEST_TIMED_OUT.
+pub(crate) const TIMEOUT_MS: i32 = 30_000;
+
+const TOPIC_ALREADY_EXISTS: i16 = 36;
+
+/// Returns all topics, sorted by name, with their partitions in order.
+pub(crate) async fn every(client: &mut Client) -> Result<Vec<Topic>, Failure> {
+    let request = MetadataRequest {
+        topics: None,
+        allow_auto_topic_creation: false,
+        ..MetadataRequest::default()
+    };
+    let response = client
+        .ask(
+            Whom::Anyone,
+            "cannot list the topics",
+            &request,
+            |response| (response.error_code, None),
+        )
+        .await?;
+    let mut topics = response.topics;
+    topics.sort_by(|a, b| a.name.cmp(&b.name));
+    for topic in &mut topics {
+        topic
+            .partitions
+            .sort_by_key(|partition| partition.partition_index);
+    }
+    Ok(topics)
+}
+
+pub(crate) fn name(topic: &Topic) -> &str {
+    topic.name.as_deref().unwrap_or_default()
+}
+
+pub(crate) fn is_offline(partition: &Partition) -> bool {
+    partition.leader_id < 0
+}
+
+/// `None` stands for the broker's default.
+#[derive(Default)]
+pub(crate) struct NewTopic {
+    pub(crate) name: String,
+    pub(crate) partitions: Option<i32>,
+    pub(crate) replicas: Option<i16>,
+    /// The brokers of each partition, or nothing if the controller chooses them.
+    pub(crate) assignment: Vec<Vec<i32>>,
+    pub(crate) configs: Vec<Pair>,
+    pub(crate) if_not_exists: bool,
+}
+
+/// Returns false if the topic exists and the options allow that.
+pub(crate) async fn create_topic(client: &mut Client, topic: NewTopic) -> Result<bool, Failure> {
+    let name = &topic.name;
+    let configs = topic
+        .configs
+        .into_iter()
+        .map(|(name, value)| CreatableTopicConfig {
+            name: name.into(),
+            value: Some(value.into()),
+        });
+    let assignments = (0..).zip(topic.assignment);
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: name.as_str().into(),
+            num_partitions: topic.partitions.unwrap_or(-1),
+            replication_factor: topic.replicas.unwrap_or(-1),
+            assignments: assignments
+                .map(|(partition_index, broker_ids)| CreatableReplicaAssignment {
+                    partition_index,
+                    broker_ids,
+                })
+                .collect(),
+            configs: configs.collect(),
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: TIMEOUT_MS,
+        ..CreateTopicsRequest::default()
+    };
+    let what = format!("cannot create topic {name}");
+    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
+        response.topics.first().map_or((-1, None), |one| {
+            (one.error_code, one.error_message.clone())
+        })
+    });
+    match asked.await {
+        Ok(_) => Ok(true),
+        Err(error) if topic.if_not_exists && error.code() == Some(TOPIC_ALREADY_EXISTS) => {
+            Ok(false)
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+pub(crate) async fn delete_topic(client: &mut Client, name: &str) -> Result<(), Error> {
+    let request = DeleteTopicsRequest {
+        topic_names: vec![name.into()],
+        timeout_ms: TIMEOUT_MS,
+        ..DeleteTopicsRequest::default()
+    };
+    let what = format!("cannot delete topic {name}");
+    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
+        response.responses.first().map_or((-1, None), |one| {
+            (one.error_code, one.error_message.clone())
+        })
+    });
+    asked.await.map(drop)
+}
+
+/// Returns the new log start offset.
+pub(crate) async fn advance_log_start(
+    client: &mut Client,
+    topic: &str,
+    partition: i32,
+    offset: Offset,
+) -> Result<Offset, Failure> {
+    let request = DeleteRecordsRequest {
+        topics: vec![DeleteRecordsTopic {
+            name: topic.into(),
+            partitions: vec![DeleteRecordsPartition {
+                partition_index: partition,
+                offset,
+            }],
+        }],
+        timeout_ms: TIMEOUT_MS,
+    };
+    let result = |response: &DeleteRecordsResponse| {
+        let result = response
+            .topics
+            .first()
+            .and_then(|topic| topic.partitions.first());
+        result.map_or((-1, -1), |result| (result.error_code, result.low_watermark))
+    };
+    let what = format!("cannot delete records from {topic}-{partition}");
+    let response = client
+        .ask(
+            Whom::Leader(topic, partition),
+            &what,
+            &request,
+            |response| (result(response).0, None),
+        )
+        .await?;
+    Ok(result(&response).1)
+}

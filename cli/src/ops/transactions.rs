@@ -1,0 +1,146 @@
+//! What coordinators and partitions know of transactions.
+
+pub(crate) mod audit;
+
+use std::collections::BTreeMap;
+
+use highwater_client::{Client, Error, Whom};
+use highwater_core::wire::generated::describe_producers_request::TopicRequest;
+use highwater_core::wire::generated::describe_producers_response::ProducerState;
+use highwater_core::wire::generated::{
+    DescribeProducersRequest, DescribeTransactionsRequest, ListTransactionsRequest,
+    describe_transactions_response, list_transactions_response,
+};
+
+pub(crate) const TRANSACTIONAL_ID_NOT_FOUND: i16 = 105;
+
+/// Returns the transactions of these producers, or of all, with their coordinators' IDs.
+pub(crate) async fn list(
+    client: &mut Client,
+    producers: &[i64],
+) -> Result<Vec<(i32, list_transactions_response::TransactionState)>, Error> {
+    let request = ListTransactionsRequest {
+        producer_id_filters: producers.to_vec(),
+        ..ListTransactionsRequest::default()
+    };
+    let mut found = BTreeMap::new();
+    for broker in client.brokers().await? {
+        let what = format!("cannot list the transactions of broker {broker}");
+        let response = client
+            .ask(Whom::Broker(broker), &what, &request, |response| {
+                (response.error_code, None)
+            })
+            .await?;
+        found.extend(
+            response
+                .transaction_states
+                .into_iter()
+                .map(|state| (state.transactional_id.clone(), (broker, state))),
+        );
+    }
+    Ok(found.into_values().collect())
+}
+
+pub(crate) async fn describe(
+    client: &mut Client,
+    id: &str,
+) -> Result<describe_transactions_response::TransactionState, Error> {
+    let request = DescribeTransactionsRequest {
+        transactional_ids: vec![id.into()],
+    };
+    let asked = client.ask_transaction_coordinator(id, &request, |response| {
+        (
+            response
+                .transaction_states
+                .first()
+                .map_or(-1, |state| state.error_code),
+            None,
+        )
+    });
+    Ok(asked.await?.transaction_states.remove(0))
+}
+
+pub(crate) async fn producers(
+    client: &mut Client,
+    topic: &str,
+    partition: i32,
+) -> Result<Vec<ProducerState>, Error> {
+    let request = DescribeProducersRequest {
+        topics: vec![TopicRequest {
+            name: topic.into(),
+            partition_indexes: vec![partition],
+        }],
+    };
+    let what = format!("cannot describe the producers of {topic}-{partition}");
+    let asked = client.ask(
+        Whom::Leader(topic, partition),
+        &what,
+        &request,
+        |response| {
+            let result = response
+                .topics
+                .first()
+                .and_then(|topic| topic.partitions.first());
+            result.map_or((-1, None), |result| {
+                (result.error_code, result.error_message.clone())
+            })
+        },
+    );
+    let mut producers = asked
+        .await?
+        .topics
+        .remove(0)
+        .partitions
+        .remove(0)
+        .active_producers;
+    producers.sort_by_key(|producer| producer.producer_id);
+    Ok(producers)
+}
+
+/// Returns the transactional ID under which a coordinator tracks the producer's transaction in this partition.
+pub(crate) async fn owner(
+    client: &mut Client,
+    topic: &str,
+    partition: i32,
+    producer: &ProducerState,
+) -> Result<Option<String>, Error> {
+    for (_, listed) in list(client, &[producer.producer_id]).await? {
+        let state = match describe(client, &listed.transactional_id).await {
+            Err(error) if error.code() == Some(TRANSACTIONAL_ID_NOT_FOUND) => continue,
+            other => other?,
+        };
+        if tracks(&state, (topic, partition), producer) {
+            return Ok(Some(listed.transactional_id.to_string()));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns true if the coordinator will end the producer's transaction in a partition. A marker of an earlier epoch would be rejected.
+pub(crate) fn tracks(
+    state: &describe_transactions_response::TransactionState,
+    (topic, partition): (&str, i32),
+    producer: &ProducerState,
+) -> bool {
+    i32::from(state.producer_epoch) >= producer.producer_epoch
+        && (state.topics.iter())
+            .any(|one| one.topic.as_str() == topic && one.partitions.contains(&partition))
+}
+
+/// Returns true if a producer's transaction is still open in a partition, and no coordinator tracks it.
+pub(crate) async fn is_hanging(
+    client: &mut Client,
+    topic: &str,
+    partition: i32,
+    producer: &ProducerState,
+) -> Result<bool, Error> {
+    if owner(client, topic, partition, producer).await?.is_some() {
+        return Ok(false);
+    }
+    // The transaction may have ended normally since the partition was read.
+    let transaction = |one: &ProducerState| (one.producer_id, one.current_txn_start_offset);
+    let current = producers(client, topic, partition).await?;
+    Ok(current
+        .iter()
+        .any(|one| transaction(one) == transaction(producer)))
+}
