@@ -120,3 +120,28 @@ fn the_batches_of_a_transaction_fit_the_topic() {
     node.pipe("produce t --transactional-id copy", numbers(500));
     assert_eq!(node.ok("consume t --follow -n 500"), numbers(500));
 }
+
+#[test]
+fn produce_accepts_a_partition_that_was_just_added() {
+    let node = Node::start("just-added");
+    let mut producer = node.spawn("produce t --input json");
+    producer.write("{\"value\": \"old\"}\n");
+    node.wait_for("consume t", "old");
+    node.ok("topics add-partitions t 1");
+    producer.write("{\"value\": \"new\", \"partition\": 1}\n");
+    assert!(producer.child.wait().unwrap().success());
+    assert_eq!(node.ok("consume t -p 1"), "new\n");
+}
+
+#[test]
+fn records_that_met_a_closed_pipe_are_not_committed() {
+    let node = Node::start("closed-pipe");
+    node.pipe("produce t", numbers(5));
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    node.command("consume t -g g")
+        .stdout(writer)
+        .status()
+        .unwrap();
+    assert_eq!(node.ok("consume t -g g"), numbers(5));
+}

@@ -162,3 +162,24 @@ fn follow_reads_added_partitions() {
         ["first", "second"]
     );
 }
+
+#[test]
+fn a_json_schema_file_is_used_and_an_unresolved_registry_login_is_refused() {
+    let node = Node::start("json-schema");
+    let write = |name, text| std::fs::write(node.directory.join(name), text).unwrap();
+    write("order.json", r#"{"type": "object"}"#);
+    node.pipe(
+        "produce t --value-schema order.json",
+        r#"{"id":9007199254740993}"#,
+    );
+    node.fails("produce t --value-schema order.json", "{", "JSON");
+    let record = node.json("consume t --value-schema order.json");
+    assert_eq!(record["value_decoded"]["id"], 9_007_199_254_740_993_u64);
+
+    write("login", "bearer.auth.token=${vault:token}");
+    let registry = format!(
+        "--schema-registry http://{} --command-config login",
+        node.address
+    );
+    node.fails(&format!("consume t {registry}"), "", "cannot be resolved");
+}
