@@ -194,6 +194,12 @@ pub async fn exists(path: &Path) -> io::Result<bool> {
     }
 }
 
+/// Returns numbers that tell a directory from its copy, or `None` if they are unknown or could change by themselves. Unstable.
+#[doc(hidden)]
+pub fn directory_id(path: &Path) -> Option<(u64, u64)> {
+    crate::platform::directory_id(path)
+}
+
 /// The whole content of a file.
 ///
 /// # Errors

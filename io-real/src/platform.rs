@@ -17,9 +17,9 @@ use std::io;
 use nix::errno::Errno;
 
 pub(crate) use calls::{
-    CORRUPT_FILE_SYSTEM, MAX_OPEN_FILES, NO_NETWORK, Watches, allocate, file_len, is_same_file,
-    link_count, read_cached, send_file, send_flags, set_direct, set_keepalive_times, set_low_water,
-    sync,
+    CORRUPT_FILE_SYSTEM, MAX_OPEN_FILES, NO_NETWORK, Watches, allocate, directory_id, file_len,
+    is_same_file, link_count, read_cached, send_file, send_flags, set_direct, set_keepalive_times,
+    set_low_water, sync,
 };
 
 /// Repeats a system call that a signal interrupted.

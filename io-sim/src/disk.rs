@@ -196,6 +196,12 @@ pub async fn exists(path: &Path) -> io::Result<bool> {
     .await
 }
 
+/// Returns numbers that tell a directory from its copy, or `None` if they are unknown or could change by themselves. Unstable.
+#[doc(hidden)]
+pub fn directory_id(path: &Path) -> Option<(u64, u64)> {
+    machine::here(|machine| Some((0, machine.tree.find_dir(path).ok()?)))
+}
+
 /// The whole content of a file.
 ///
 /// # Errors

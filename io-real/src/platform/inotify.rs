@@ -11,7 +11,7 @@ use rustix::io::Errno;
 use crate::disk::File;
 
 /// The file systems that only this kernel changes: ext4, XFS, Btrfs, ZFS, F2FS and tmpfs. overlayfs reports no change of its layers.
-const LOCAL_FILE_SYSTEMS: [u32; 6] = [
+pub(super) const LOCAL_FILE_SYSTEMS: [u32; 6] = [
     0xef53,
     0x5846_5342,
     0x9123_683e,

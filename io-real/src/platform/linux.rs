@@ -65,6 +65,13 @@ pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
     }
 }
 
+/// Other file systems may give a directory a new inode number whenever the kernel has evicted it.
+pub(crate) fn directory_id(path: &std::path::Path) -> Option<(u64, u64)> {
+    let kind = rustix::fs::statfs(path).ok()?.f_type as u32;
+    let stat = (inotify::LOCAL_FILE_SYSTEMS.contains(&kind)).then(|| fs::metadata(path).ok())??;
+    Some((stat.dev(), stat.ino()))
+}
+
 /// Compares two inodes without asking for their times, like [`link_count`].
 pub(crate) fn is_same_file(file: &fs::File, path: &std::path::Path) -> io::Result<bool> {
     let identity = |it: rustix::fs::Statx| (it.stx_dev_major, it.stx_dev_minor, it.stx_ino);

@@ -90,6 +90,10 @@ pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
     Ok(file.metadata()?.nlink())
 }
 
+pub(crate) fn directory_id(_: &Path) -> Option<(u64, u64)> {
+    None
+}
+
 pub(crate) fn is_same_file(file: &fs::File, path: &Path) -> io::Result<bool> {
     let (opened, named) = (file.metadata()?, fs::metadata(path)?);
     Ok((opened.dev(), opened.ino()) == (named.dev(), named.ino()))

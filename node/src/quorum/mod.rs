@@ -3,7 +3,7 @@
 #[cfg(simulated)]
 pub(crate) mod audit;
 mod foreign;
-mod journal;
+pub(crate) mod journal;
 mod members;
 mod recover;
 #[cfg(all(test, simulated))]

@@ -30,7 +30,7 @@ use crate::runtime::time::{mono, until};
 pub(crate) const FILE: &str = "highwater.checkpoint";
 
 /// The name of a log's mark.
-const MARK: &str = "highwater.committed";
+pub(super) const MARK: &str = "highwater.committed";
 
 /// A mark: the CRC-32C of its number, and the number.
 const MARK_LEN: usize = 12;

@@ -141,6 +141,22 @@ async fn owner_for(folder: &Path, claims: Option<Uuid>) -> io::Result<Owner> {
         .map_or(Owner::Unknown, Owner::Topic))
 }
 
+/// Returns the partition that a log's directory records. Earlier releases wrote none.
+pub(super) async fn recorded_partition(directory: &Path) -> Option<i32> {
+    let bytes = disk::read_file(&directory.join(TOPIC_FILE)).await.ok()?;
+    let mut lines = str::from_utf8(&bytes).ok()?.lines();
+    lines.find_map(|line| line.strip_prefix("partition: ")?.parse().ok())
+}
+
+/// Returns true if the node gives this name to a directory other than that of a log in use.
+pub(super) fn is_own_name(name: &str) -> bool {
+    [HELD, super::journal::DIRECTORY].contains(&name)
+        || name == crate::quorum::journal::FOLDER
+        || [DELETED, STRAY, DAMAGED, OVERRULED]
+            .iter()
+            .any(|end| name.ends_with(end))
+}
+
 fn partition_number(name: &str) -> Option<&str> {
     name.rsplit('-')
         .next()

@@ -346,6 +346,7 @@ impl Opener {
         let turn = |folder: String| (self.turns.next(&folder), folder);
         let strays: Vec<(Turn, String)> = folders.into_iter().map(turn).collect();
         self.works.spawn(async move {
+            let mut others = Vec::new();
             for (mut turn, folder) in strays {
                 turn.come().await;
                 if !former_bookmarks.is_empty() {
@@ -353,11 +354,14 @@ impl Opener {
                     let _ = mark_unrecovered(&data, &folder).await;
                 }
                 quarantine_stray(&data, &folder).await;
+                others.push(folder);
             }
             if let Some(quarantines) = unwatched {
+                let copies = super::quarantined::read_copies(&data, others).await;
                 task::spawn(unrecovered::watch(
                     data,
                     former_bookmarks,
+                    copies,
                     quarantines,
                     completions,
                 ));

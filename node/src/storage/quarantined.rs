@@ -8,16 +8,46 @@ use highwater_core::live::QuarantinedLog;
 use highwater_core::records::Header;
 
 use super::checkpoint::read_mark;
-use super::folders::{DAMAGED, Owner, owner};
+use super::folders::{DAMAGED, Owner, is_own_name, owner, recorded_partition};
 use super::recover::segment_files;
 use super::resync::Headers;
-use crate::io::disk::{File, Open};
+use crate::io::disk::{self, File, Open};
 
-/// Reads `TOPIC-N-damaged` or `TOPIC-N.ID-SUFFIX`. Returns `None` if it shows no committed record.
+/// The health check compares 100 directories per broker, and says so if there are more.
+const MAX_COPIES: usize = 101;
+
+/// How many levels of a directory that the node has not created are searched for logs.
+const MAX_DEPTH: usize = 3;
+
+/// Finds logs in directories that an operator has left in the data directory, such as `orders-0.bak`. Returns them with their paths.
+pub(super) async fn read_copies(
+    data: &Path,
+    mut pending: Vec<String>,
+) -> Vec<(String, QuarantinedLog)> {
+    pending.retain(|name| !is_own_name(name));
+    let mut found = Vec::new();
+    while let Some(path) = pending.pop().filter(|_| found.len() < MAX_COPIES) {
+        if let Ok(Some(mut log)) = read(data, &path).await {
+            // These separate the fields of a report.
+            log.name = path.replace([',', ':', '@'], "?").into();
+            found.push((path, log));
+        } else if path.split('/').count() < MAX_DEPTH {
+            let entries = disk::list(&data.join(&path)).await.unwrap_or_default();
+            let directories = entries.into_iter().filter(|entry| entry.dir);
+            pending.extend(directories.map(|entry| format!("{path}/{}", entry.name)));
+        }
+    }
+    found
+}
+
+/// Reads `TOPIC-N-damaged`, `TOPIC-N.ID-SUFFIX` or a copy of a log. Returns `None` if it shows no committed record.
 pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>> {
     let directory = data.join(name);
     let log = (name.strip_suffix(DAMAGED)).or_else(|| Some(name.rsplit_once('.')?.0));
-    let partition = log.and_then(|log| log.rsplit_once('-')?.1.parse().ok());
+    let named = [log, Some(name)]
+        .into_iter()
+        .find_map(|log| log?.rsplit_once('-')?.1.parse().ok());
+    let partition = recorded_partition(&directory).await.or(named);
     let (Some(partition), Owner::Topic(topic_id), Some(committed)) = (
         partition,
         owner(&directory).await?,

@@ -33,6 +33,7 @@ struct Opened {
     name: Box<OsStr>,
     /// The log's end when it was opened.
     recovered_end: Offset,
+    directory_id: Option<(u64, u64)>,
     log: OnceLock<Box<OpenLog>>,
 }
 
@@ -68,6 +69,8 @@ pub(super) struct Truncation {
 /// A log whose directory is recovered.
 #[derive(Debug)]
 pub(super) struct OpenLog {
+    /// Identifies the directory that was recovered. A segment that is opened later may be in a copy that has taken its place.
+    pub(super) directory_id: Option<(u64, u64)>,
     pub(super) phase: Phase,
     pub(super) files: Arc<LogFiles>,
     /// The appends that are not written yet.
@@ -88,6 +91,7 @@ pub(super) struct OpenLog {
 impl OpenLog {
     pub(super) fn new(id: LogId, directory: PathBuf) -> Self {
         Self {
+            directory_id: None,
             phase: Phase::Accepting,
             files: Arc::new(LogFiles::new(id, directory)),
             queue: Vec::new(),
@@ -107,8 +111,12 @@ impl OpenLog {
 
 impl Opened {
     fn log(&self, id: LogId, data: &Path) -> &OpenLog {
-        self.log
-            .get_or_init(|| Box::new(OpenLog::new(id, data.join(&*self.name))))
+        self.log.get_or_init(|| {
+            Box::new(OpenLog {
+                directory_id: self.directory_id,
+                ..OpenLog::new(id, data.join(&*self.name))
+            })
+        })
     }
 }
 
@@ -151,6 +159,7 @@ impl LogTable {
         let opened = Opened {
             name: directory.file_name().unwrap_or_default().into(),
             recovered_end,
+            directory_id: crate::io::disk::directory_id(directory),
             log: OnceLock::new(),
         };
         self.insert(id, Slot::Open(opened));

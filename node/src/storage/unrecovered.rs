@@ -67,10 +67,11 @@ struct Listing {
 }
 
 /// Reports the directories at the start, and after each change. `former` has the bookmark files of the clusters that this one was
-/// recovered from. They are removed after the last directory, which ends the recovery.
+/// recovered from. They are removed after the last directory, which ends the recovery. `copies` has further logs, by path.
 pub(super) async fn watch(
     data: PathBuf,
     mut former: Vec<String>,
+    copies: Vec<(String, QuarantinedLog)>,
     mut quarantines: mpsc::UnboundedReceiver<Quarantine>,
     completions: Sender<Completion>,
 ) {
@@ -86,6 +87,11 @@ pub(super) async fn watch(
             clock::sleep(INTERVAL).await;
             continue;
         };
+        for (path, log) in &copies {
+            if disk::exists(&data.join(path)).await.unwrap_or(true) {
+                listing.comparable.insert(path.clone(), log.clone());
+            }
+        }
         for name in unmarked.iter().map(|log| with_end(log, ROLLED_BACK)) {
             if !listing.unrecovered.contains(&name) {
                 listing.unrecovered.push(name);
@@ -209,7 +215,13 @@ mod tests {
             disk::create_dir_all(&data).await.unwrap();
             let ((causes, watched), (completions, mut found)) =
                 (mpsc::unbounded_channel(), Sender::channel());
-            task::spawn(watch(data.clone(), Vec::new(), watched, completions));
+            task::spawn(watch(
+                data.clone(),
+                Vec::new(),
+                Vec::new(),
+                watched,
+                completions,
+            ));
             causes.send(Quarantine::Unmarked(log.into())).unwrap();
             let Some(Completion::Found(Finding::Quarantined { unrecovered, .. })) =
                 found.recv().await

@@ -95,6 +95,7 @@ pub(in crate::storage) struct Job {
     pub(super) needs_id_file: bool,
     pub(super) end: (Offset, Gen),
     pub(super) scheduled_at: Duration,
+    directory_id: Option<(u64, u64)>,
 }
 
 impl Job {
@@ -121,6 +122,7 @@ impl Job {
             needs_id_file: is_small && !log.files.id_file.is_durable(),
             end,
             scheduled_at: clock::mono(),
+            directory_id: log.directory_id,
         })
     }
 
@@ -191,7 +193,9 @@ impl Job {
                 return Ok(true);
             }
         }
-        Ok(false)
+        let ids = (self.directory_id)
+            .and_then(|id| Some((id, disk::directory_id(&self.files().directory)?)));
+        Ok(ids.is_some_and(|(recovered, present)| recovered != present))
     }
 
     fn missing(&self, what: &str) -> io::Result<()> {

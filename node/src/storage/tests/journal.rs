@@ -397,7 +397,7 @@ fn a_write_to_a_deleted_segment_is_not_acknowledged() {
 
 #[test]
 fn a_write_is_not_acknowledged_after_a_directory_was_replaced_with_its_copy() {
-    for is_whole in [false, true] {
+    for (is_whole, rolls) in [(false, false), (true, false), (false, true)] {
         on_disks(1, async |_, data| {
             let (mut owner, _) = journaled(data).await;
             let replaced = if is_whole {
@@ -421,6 +421,9 @@ fn a_write_is_not_acknowledged_after_a_directory_was_replaced_with_its_copy() {
                         .await
                         .expect("space");
                 }
+            }
+            if rolls {
+                owner.segment_bytes = 1;
             }
             assert_next_write_fails(&mut owner).await;
         });

@@ -555,3 +555,25 @@ fn a_cut_closes_the_files() {
         let _ = disk::remove_dir_all(&data).await;
     });
 }
+
+#[test]
+fn a_log_is_found_in_a_directory_of_any_name() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        let end = owner.log.end();
+        drop(owner);
+        let mark = data.join(FOLDER).join(checkpoint::MARK);
+        checkpoint::write_mark(&mark, Open::Create, end)
+            .await
+            .unwrap();
+        disk::create_dir_all(&data.join("at-12:00")).await.unwrap();
+        disk::rename(&data.join(FOLDER), &data.join("at-12:00/old"))
+            .await
+            .unwrap();
+        let found = quarantined::read_copies(&data, super::rig::names(&data).await).await;
+        let found = Vec::from_iter(found.iter().map(|(_, log)| (&*log.name, log.offset)));
+        assert_eq!(found, [("at-12?00/old", end - 1)]);
+        disk::remove_dir_all(&data).await.unwrap();
+    });
+}
