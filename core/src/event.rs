@@ -1,5 +1,6 @@
 //! What a driver tells the core. Events are facts: the core never asks whether they are true.
 
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -40,7 +41,7 @@ pub enum Event {
     /// The completion of an [`Effect::Remote`](crate::effect::Effect::Remote).
     Remote(RemoteId, RemoteResult),
     /// As [`Self::Remote`] for a successful listing, with the length of each object. A sweep then finds truncated objects too.
-    Listed(RemoteId, Vec<(alloc::string::String, u64)>),
+    Listed(RemoteId, Vec<(String, u64)>),
     /// The completion of an [`Effect::Scan`](crate::effect::Effect::Scan).
     Scanned(ReadId, crate::scan::Scanned),
     /// The completion of a [`SegmentOp::Trim`](crate::SegmentOp::Trim): the [log start offset](crate::recovery::log_start) of its
@@ -207,6 +208,8 @@ pub enum Finding {
     NewerLogs,
     /// The nodes of another cluster that are trying to reach this one. They may be of its later history.
     ForeignNodes(Vec<BrokerId>),
+    /// The directories in the object store with objects that arrived after this cluster's recovery.
+    UnrecoveredObjects(Vec<String>),
     /// What the data directory has besides its logs.
     Quarantined {
         /// The names that fail the health check until an operator removes them.

@@ -43,6 +43,10 @@ pub const LOST_OBJECTS: &str = "highwater.status.lost.objects";
 #[doc(hidden)]
 pub const UNREADABLE_OBJECTS: &str = "highwater.status.unreadable.objects";
 
+/// The directories in the object store with objects that arrived after `highwater recover`.
+#[doc(hidden)]
+pub const UNRECOVERED_OBJECTS: &str = "highwater.status.unrecovered.objects";
+
 /// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's. `behind` means that it has
 /// objects of another history of this cluster, or a recovered successor, and `original` that the broker has seen that history start.
 pub const STORE: &str = "highwater.status.store";
@@ -119,6 +123,11 @@ pub(crate) fn report(
             (failed.take(MAX_LISTED))
                 .map(|(partition, cause)| format!("{}:{}", partition.folder(), cause.name()))
                 .collect()
+        }
+        UNRECOVERED_OBJECTS => {
+            // A directory's key is longer than a partition's name.
+            let directories = evidence.unrecovered_objects.iter().take(MAX_LISTED / 2);
+            directories.cloned().collect()
         }
         STORE => [
             tiering.store_id(image).map(|id| format!("id={id}")),

@@ -43,6 +43,7 @@ const LINES: &[&str] = &[
     "failed_replicas",
     "lost_replicas",
     "unrecovered_replicas",
+    "unrecovered_objects",
     "lost_objects",
     "unreadable_objects",
     "groups_beyond_log_end",

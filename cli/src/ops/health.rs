@@ -11,7 +11,8 @@ use highwater_client::{Client, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::health::{
     CORRUPT_REPLICAS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
-    QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, UNREADABLE_OBJECTS, UNRECOVERED, WENT_BACK,
+    QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, UNREADABLE_OBJECTS, UNRECOVERED,
+    UNRECOVERED_OBJECTS, WENT_BACK,
 };
 use highwater_core::wire::generated::ApiVersionsRequest;
 
@@ -240,6 +241,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
     )
     .await;
     unrecovered.extend(directories);
+    let unrecovered_objects = seen.reports.listed(UNRECOVERED_OBJECTS);
     let transactions = transactions::audit::find(client, &seen.live, &seen.topics).await;
     let incomplete = problems(&[
         ("broker reports", seen.reports.is_incomplete),
@@ -259,6 +261,10 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
         (
             "unrecovered replicas (see docs/operations.md#quarantined-directories)",
             !unrecovered.is_empty(),
+        ),
+        (
+            "unrecovered objects (see docs/operations.md#unrecovered-objects)",
+            !unrecovered_objects.is_empty(),
         ),
         (
             "nodes of another cluster (see docs/operations.md#wrong-cluster)",
@@ -324,6 +330,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
         failed_replicas: failed,
         lost_replicas: lost,
         unrecovered_replicas: unrecovered,
+        unrecovered_objects,
         lost_objects,
         unreadable_objects,
         groups_beyond_log_end: groups_ahead,

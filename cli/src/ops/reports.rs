@@ -6,7 +6,7 @@ use highwater_client::{Client, Whom};
 use highwater_core::health::{
     CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS,
     OTHER_HISTORIES, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, STORE, UNREADABLE_OBJECTS,
-    UNRECOVERED, WENT_BACK,
+    UNRECOVERED, UNRECOVERED_OBJECTS, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -40,6 +40,7 @@ impl Reports {
                 QUARANTINED_REPLICAS,
                 UNREADABLE_OBJECTS,
                 UNRECOVERED,
+                UNRECOVERED_OBJECTS,
                 WENT_BACK,
             ];
             let request = DescribeConfigsRequest {

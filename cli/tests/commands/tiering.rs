@@ -179,3 +179,33 @@ fn health_fails_for_a_corrupt_object_once_it_is_read_and_for_a_truncated_one_at_
     fs::write(&object, &intact[..50]).unwrap();
     wait_for_health(&Node::start_in(directory), r#""lost_objects":["t-0@1"]"#);
 }
+
+#[test]
+fn objects_that_arrive_after_a_recovery_fail_health_until_its_inventory_is_deleted() {
+    let store = empty_store("late");
+    let node = start("tiering-late", &store);
+    node.ok(&format!("topics create t -p 1 {TIERED}"));
+    node.pipe("produce t", numbers(10));
+    node.wait_for("topics describe t -o json", r#""bytes":0,"#);
+    let mut recover = node.command("recover server.properties");
+    let directory = node.directory.clone();
+    drop(node);
+    assert!(recover.output().unwrap().status.success());
+    wait_for_health(&Node::start_in(directory.clone()), HEALTHY);
+
+    let object = only_object(&store);
+    fs::copy(
+        &object,
+        object.with_file_name(format!("{:020}-0-7.segment", 10)),
+    )
+    .unwrap();
+    let refusal = String::from_utf8(recover.output().unwrap().stderr).unwrap();
+    assert!(refusal.contains("after an earlier recovery"), "{refusal}");
+    let node = Node::start_in(directory);
+    wait_for_health(&node, r#""unrecovered_objects":[""#);
+    let inventory = files(&store)
+        .into_iter()
+        .find(|it| it.ends_with("inventory"));
+    fs::remove_file(inventory.unwrap()).unwrap();
+    wait_for_health(&node, HEALTHY);
+}

@@ -1,5 +1,6 @@
 //! What a node knows of lost history. Only the health check reads it.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::event::{Finding, QuarantinedLog};
@@ -12,9 +13,10 @@ pub(crate) struct Evidence {
     pub(crate) own: SuspectNodes,
     /// What the active controller has seen, by its last heartbeat response. No client can ask a controller-only node.
     pub(crate) relayed: SuspectNodes,
-    /// See [`Finding`] for these three.
+    /// See [`Finding`] for the rest.
     pub(crate) has_newer_logs: bool,
     pub(crate) unrecovered: Vec<Str>,
+    pub(crate) unrecovered_objects: Vec<String>,
     pub(crate) comparable: Vec<QuarantinedLog>,
 }
 
@@ -31,6 +33,7 @@ impl Evidence {
         match finding {
             Finding::NewerLogs => self.has_newer_logs = true,
             Finding::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
+            Finding::UnrecoveredObjects(directories) => self.unrecovered_objects = directories,
             Finding::Quarantined {
                 unrecovered,
                 comparable,

@@ -24,6 +24,7 @@ use crate::io::{clock, disk, entropy};
 use crate::peers::cluster_id::{self, ClusterId};
 use crate::storage::bookmark::{self, Bookmark};
 use crate::storage::{claim, incarnations};
+use crate::tiering::Inventory;
 
 /// What a recovery makes of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -144,15 +145,20 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             }
             found => found?,
         };
+        let mut inventory = None;
         if let Some(store) = store
             .as_ref()
             .filter(|_| options.kind == RecoveryKind::LostQuorum)
         {
+            // Before the adoption, so that no object arrives unnoticed between the two.
+            let taken = Inventory::take(store, image.cluster_id.unwrap_or_default()).await;
+            let (taken, late) = taken.map_err(store_error)?;
+            inventory = Some(taken);
             image.begin_recovery();
             let contested = adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;
-            let checked = left_out(store, &image, contested).await.and_then(|objects| {
+            let checked = left_out(store, &image, contested, &late).await.and_then(|objects| {
                 if objects.is_empty() || options.skips_unknown_objects {
                     found.skipped_objects = objects;
                     return Ok(());
@@ -180,7 +186,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
                 image.keep_store_of(&former, found.later_objects > 0);
                 keys.extend(image.store_marker());
             }
-            new_markers = Some((store, keys));
+            new_markers = Some((store, keys, inventory));
         }
         let is_known = keeps_id || !options.is_dry_run || settings.config.cluster_id().is_some();
         found.cluster_id = image
@@ -195,12 +201,19 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
     }
     // Also takes away the note of a clean shutdown.
     let _claimed = claim::claim(data, me.0).await?;
-    if let Some((store, keys)) = new_markers {
-        for key in keys {
-            match store.upload(&key).finish().await.map_err(store_error) {
-                Err(error) if !needs_store => found.store_error = Some(error.to_string()),
-                uploaded => uploaded?,
+    if let Some((store, keys, inventory)) = new_markers {
+        let written = async {
+            for key in keys {
+                store.upload(&key).finish().await?;
             }
+            match inventory {
+                Some(inventory) => inventory.write(&store, id).await,
+                None => Ok(()),
+            }
+        };
+        match written.await.map_err(store_error) {
+            Err(error) if !needs_store => found.store_error = Some(error.to_string()),
+            written => written?,
         }
     }
     bookmark::mark_recovered(data).await?;

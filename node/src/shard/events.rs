@@ -1,6 +1,6 @@
 //! Turns the events of the node's parts into inputs of the core.
 
-use highwater_core::live::{Effect, Event as CoreEvent, MetaEvent};
+use highwater_core::live::{Effect, Event as CoreEvent, Finding, MetaEvent};
 use highwater_core::metadata::JOURNAL_METADATA_VERSION;
 use highwater_core::{Lost, Note};
 
@@ -47,6 +47,9 @@ impl Shard {
             }
             Event::Tiering(tiering::Event::Listed(id, listing)) => {
                 self.handle(CoreEvent::Listed(id, listing))
+            }
+            Event::Tiering(tiering::Event::Unrecovered(directories)) => {
+                self.handle(CoreEvent::Found(Finding::UnrecoveredObjects(directories)))
             }
             Event::Tiering(tiering::Event::CheckFailed(error)) => {
                 self.outbox.push(Effect::Note(Note::RemoteFailed {

@@ -195,6 +195,7 @@ impl Shard {
                 tracing::info!(event = "logs_opened", "finished opening the logs");
                 let former = self.own.bookmark.check(self.node.image());
                 self.storage.quarantine_strays(former);
+                (self.own.remote).watch_inventory(self.node.image(), &self.own.settings.config);
                 if self.own.bookmark.is_lacking {
                     tracing::error!(
                         event = "metadata_older_than_logs",

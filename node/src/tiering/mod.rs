@@ -1,6 +1,7 @@
 //! Carries out the core's operations on the object store, on a thread of their own so that a slow store delays nothing else.
 
 mod cache;
+mod inventory;
 mod read;
 mod upload;
 
@@ -9,9 +10,11 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_core::metadata::Image;
 use highwater_core::remote::{Cause, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult};
-use highwater_core::{BrokerId, Node, Note};
+use highwater_core::{BrokerId, Config, Node, Note};
 
+pub(crate) use inventory::Inventory;
 pub use read::read_index;
 
 use crate::config::settings::RemoteSettings;
@@ -34,6 +37,8 @@ pub(crate) enum Event {
     Listed(RemoteId, Vec<(String, u64)>),
     /// The object store has failed the check at the start.
     CheckFailed(RemoteError),
+    /// The directories with objects that the recovery of this cluster has missed.
+    Unrecovered(Vec<String>),
 }
 
 /// The shard's end of the object store.
@@ -83,6 +88,25 @@ impl Remote {
                 "the object store accepts writes, reads and deletions"
             );
         });
+    }
+
+    /// Starts to look for objects that a recovery has missed. A cluster that clients know by its internal id has replaced no other.
+    pub(crate) fn watch_inventory(&self, image: &Image, config: &Config) {
+        if let (Some((store, _, works)), Some(id)) = (&self.connection, image.cluster_id)
+            && image.public_cluster_id().as_deref() != Some(&id.to_string())
+        {
+            let waits = [
+                config.remote_task_interval_ms,
+                config.remote_sweep_interval_ms,
+            ]
+            .map(|ms| Duration::from_millis(ms.into()));
+            works.spawn(inventory::watch(
+                store.clone(),
+                id,
+                waits.into(),
+                self.events.clone(),
+            ));
+        }
     }
 
     /// Starts an operation. One [`Event`] follows.

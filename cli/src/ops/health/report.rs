@@ -29,6 +29,7 @@ pub(crate) struct Report {
     pub(crate) failed_replicas: Vec<String>,
     pub(crate) lost_replicas: Vec<String>,
     pub(crate) unrecovered_replicas: Vec<String>,
+    pub(crate) unrecovered_objects: Vec<String>,
     pub(crate) lost_objects: Vec<String>,
     pub(crate) unreadable_objects: Vec<String>,
     pub(crate) groups_beyond_log_end: Vec<String>,

@@ -450,8 +450,13 @@ impl Tiering {
     ) {
         let partition = table.partition_mut(id);
         if !missing.is_empty() {
+            let (topic_id, number) = (partition.topic_id, partition.number);
+            let first = (turn.image.remote_log(topic_id, number))
+                .and_then(|log| (log.segments().iter()).position(|it| missing.contains(&it.upload)))
+                .and_then(|at| turn.image.remote_object(topic_id, number, at));
+            let first = first.map(|object| object.key).unwrap_or_default();
             let why = format!(
-                "{} objects that the metadata lists are gone or truncated",
+                "{} objects that the metadata lists are gone or truncated, such as {first}",
                 missing.len()
             );
             let error = RemoteError::new(Cause::Missing, why);

@@ -58,7 +58,7 @@ pub(super) async fn find_store(settings: &Settings, image: &Image) -> io::Result
 }
 
 /// Returns a text for each kind of object that the recovered cluster would leave out. `contested` is the result of
-/// [`adopt_later_objects`].
+/// [`adopt_later_objects`], and `late` has the directories with objects that an earlier recovery has missed.
 ///
 /// # Errors
 /// If the store fails, or an earlier recovery has objects.
@@ -66,6 +66,7 @@ pub(super) async fn left_out(
     store: &Store,
     image: &Image,
     contested: Option<Contested>,
+    late: &[String],
 ) -> io::Result<Vec<String>> {
     check_successors(store, image.cluster_id.unwrap_or_default()).await?;
     let contested = contested.map(|Contested { fork, partitions }| {
@@ -77,8 +78,13 @@ pub(super) async fn left_out(
             Vec::from_iter(own.chain(fork.other_markers)).join(", ")
         )
     });
+    let late = (!late.is_empty()).then(|| {
+        let directories = late.join(", ");
+        format!("objects in {directories} have arrived after an earlier recovery (see docs/operations.md#unrecovered-objects)")
+    });
     Ok(contested
         .into_iter()
+        .chain(late)
         .chain(unknown_objects(store, image).await?)
         .collect())
 }
