@@ -65,6 +65,20 @@ def test_keys_and_values_are_shown_as_chosen(page, cli, topic):
     expect(page.locator(".record .value")).to_contain_text("no uuid 7b 22")
 
 
+def test_escapes_are_expanded_only_in_json_and_are_copied_as_stored(page, cli, topic):
+    log, short, long = r"[INFO] C:\ubead", r'{"a": "\u00e9"}', r'{"b": "\u00e9' + "x" * 5000 + '"}'
+    shop.produce(cli, topic, [{"value": value, "partition": 0} for value in (short, log, long, "\ufeffa")])
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    page.goto(f"/topic?name={topic}&from=start")
+    expect(page.locator(".record")).to_have_count(4)
+    assert [text[:15] for text in page.locator(".record .value").all_inner_texts()[:3]] == ['{"a": "é"}', log, '{"b": "éxxxxxxx']
+    for query, stored in ("offset=0", short), ("offset=3&values=text", "\ufeffa"):
+        page.goto(f"/topic?name={topic}&partition=0&{query}")
+        page.get_by_role("button", name="Copy value").click()
+        expect(page.locator("#toast")).to_have_text("Copied the value.")
+        assert page.evaluate("navigator.clipboard.readText()") == stored
+
+
 def test_a_broker_shows_its_version_and_disk_and_configs_are_explained(page, cli):
     page.goto("/broker?name=1")
     expect(stat(page, "Version")).to_have_text(cli.json("version")[0]["version"])

@@ -9,7 +9,7 @@ export const FORMS = [["", "Automatic"], ["text", "Text"], ["hex", "Hex"], ["int
 
 // Each returns the text, or nothing if the size is wrong. Numbers are big-endian, as Kafka's serializers write them.
 const READERS = new Map([
-  ["text", (view) => new TextDecoder().decode(view)],
+  ["text", (view) => new TextDecoder("utf-8", { ignoreBOM: true }).decode(view)],
   ["integer", (view) => view[{ 1: "getInt8", 2: "getInt16", 4: "getInt32", 8: "getBigInt64" }[view.byteLength]]?.(0).toString()],
   ["float", (view) => view[{ 4: "getFloat32", 8: "getFloat64" }[view.byteLength]]?.(0).toString()],
   ["uuid", (_, binary) => hex(binary).replaceAll(" ", "").match(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/)?.slice(1).join("-")],
@@ -22,15 +22,22 @@ function binaryOf(object, key) {
 }
 
 /** Expands the escapes of non-ASCII characters in JSON, which Python writes by default. */
-function unescaped(text) {
-  if (!/^\s*[[{"]/.test(text)) return text;
+function unescaped(text, isShortened) {
+  if (!text.includes("\\u")) return text;
+  try {
+    JSON.parse(text);
+  } catch {
+    // Shortened JSON does not parse, so its first characters decide.
+    if (!isShortened || !/^[\s[]*\{\s*"/.test(text)) return text;
+  }
   return text.replace(/\\(?:u(?!00[0-7])([0-9a-fA-F]{4})|.)/g, (escape, code) => (code ? String.fromCharCode(parseInt(code, 16)) : escape));
 }
 
-/** Returns `text` or `binary`, or neither for null, and a `label` if the form is not plain text. */
+/** Returns `text` or `binary`, or neither for null, and a `label` if the form is not plain text. `original` is `text` with its escapes. */
 export function read(object, key, form) {
-  if (!form && object[`${key}_decoded`] != null) return { text: unescaped(object[`${key}_decoded`]) };
-  if (!form && object[key] != null && !CONTROLS.test(object[key])) return { text: unescaped(object[key]) };
+  const automatic = (original) => ({ text: unescaped(original, object.is_shortened), original });
+  if (!form && object[`${key}_decoded`] != null) return automatic(object[`${key}_decoded`]);
+  if (!form && object[key] != null && !CONTROLS.test(object[key])) return automatic(object[key]);
   const binary = binaryOf(object, key);
   if (binary == null) return {};
   if (!READERS.has(form)) return { binary, label: !form && object[`${key}_error`] ? "not decoded" : "binary" };

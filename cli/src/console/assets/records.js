@@ -19,8 +19,8 @@ async function whole(topic, record) {
 
 async function copy(topic, record) {
   if (!navigator.clipboard) throw new Error("The browser allows copying only over HTTPS or on localhost.");
-  const { text, binary } = read(await whole(topic, record), "value", currentParams().values);
-  await navigator.clipboard.writeText(text ?? hex(binary));
+  const { original, text, binary } = read(await whole(topic, record), "value", currentParams().values);
+  await navigator.clipboard.writeText(original ?? text ?? hex(binary));
   toast("Copied the value.");
 }
 
