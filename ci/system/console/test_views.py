@@ -79,6 +79,22 @@ def test_escapes_are_expanded_only_in_json_and_are_copied_as_stored(page, cli, t
         assert page.evaluate("navigator.clipboard.readText()") == stored
 
 
+def test_a_page_does_not_stay_healthy_while_the_console_hangs(page):
+    page.clock.install()
+    page.goto("/")
+    expect(page.locator("#health")).to_contain_text("is healthy")
+    page.evaluate("""() => new Promise((requested) => {
+        const original = fetch;
+        const resumed = new Promise((resolve) => window.resume = resolve);
+        window.fetch = (...given) => (requested(), resumed.then(() => original(...given)));
+    })""")
+    page.clock.run_for(16_000)
+    assert "The current state is unknown" in page.inner_text("main")
+    assert page.locator("#health").count() == 0
+    page.evaluate("resume()")
+    expect(page.locator("#health")).to_contain_text("is healthy")
+
+
 def test_a_broker_shows_its_version_and_disk_and_configs_are_explained(page, cli):
     page.goto("/broker?name=1")
     expect(stat(page, "Version")).to_have_text(cli.json("version")[0]["version"])

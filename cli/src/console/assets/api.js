@@ -69,7 +69,11 @@ export function live(load, render) {
   let latest = 0;
   region.refresh = async () => {
     const mine = ++latest;
+    // A request to a hung console may never fail, and the previous result must not pass for a current one.
+    const overdue = () => h("div", { class: "live", "aria-busy": "true" }, notice("warn", "The current state is unknown", "The console has not responded yet."));
+    const timer = setTimeout(() => mine === latest && patch(region, overdue()), STALE_MS);
     const content = await load().then((data) => [caveats(data), h("div", {}, render(data))], failure);
+    clearTimeout(timer);
     // A slow response must not replace that to a later filter.
     if (mine === latest) patch(region, h("div", { class: "live" }, content));
   };
