@@ -200,7 +200,7 @@ export function produce(topic) {
     fields: [
       field("Key", input("key", { placeholder: "No key" })),
       field("Value", textarea("value", 5)),
-      field("Format", select({ name: "encoding" }, encodings)),
+      field("Format", select({ name: "encoding" }, encodings), "No schema is applied. Use `highwater produce` for a topic that has one."),
       field("Headers", textarea("headers", 2), "One NAME=VALUE on each line."),
       field("Partition", input("partition", { type: "number", min: 0, placeholder: "By the key's hash" }), hashHint),
     ],
