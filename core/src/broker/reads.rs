@@ -10,14 +10,13 @@ impl Broker {
         let Some(chunk) = chunk else {
             return;
         };
-        self.replicas.track_read_failure(turn, &chunk);
+        self.replicas.on_chunk(turn, &chunk);
         let (log, table) = (chunk.read.log, self.replicas.table_mut());
         let loaded = match chunk.read.owner {
             Owner::Groups(epoch) => self.coordinators.on_chunk(turn, table, epoch, &chunk),
             Owner::Transactions(epoch) => self.transactions.on_chunk(turn, table, epoch, &chunk),
             Owner::Search(search) => return handlers::on_searched(turn, table, search, &chunk),
-            Owner::Comparison { .. } => return self.replicas.on_compared_batch(turn, &chunk),
-            Owner::Recheck { .. } => return,
+            Owner::Comparison { .. } | Owner::Recheck { .. } => return,
             Owner::Fetch => return handlers::on_remote_chunk(turn, &self.replicas, chunk),
             Owner::Share { ref group, .. } => {
                 return self.shares.on_chunk(turn, table, group, &chunk);

@@ -105,8 +105,11 @@ impl Comparisons {
 }
 
 impl Replicas {
-    /// Handles the read of a comparison.
-    pub(crate) fn on_compared_batch(&mut self, turn: &mut Turn<'_>, chunk: &Chunk) {
+    /// Sees every completed read. Continues a comparison, or tracks the failures of other reads.
+    pub(crate) fn on_chunk(&mut self, turn: &mut Turn<'_>, chunk: &Chunk) {
+        if !matches!(chunk.read.owner, Owner::Comparison { .. }) {
+            return self.tiering.on_chunk(turn, &mut self.table, chunk);
+        }
         let (id, offset) = (chunk.read.log, chunk.read.from);
         let (Some(partition), Some(comparison)) =
             (self.table.get_mut(id), self.comparisons.0.get_mut(&id))

@@ -127,10 +127,6 @@ impl Replicas {
         self.tiering.start_work(turn, &mut self.table);
     }
 
-    pub(crate) fn track_read_failure(&mut self, turn: &mut Turn<'_>, chunk: &crate::turn::Chunk) {
-        self.tiering.on_chunk(turn, &mut self.table, chunk);
-    }
-
     /// Handles the end of an operation on the object store. Of the reads of records, it gets only those that miss an object.
     pub(crate) fn on_remote(&mut self, turn: &mut Turn<'_>, id: RemoteId, result: RemoteResult) {
         let (tiering, table) = (&mut self.tiering, &mut self.table);
