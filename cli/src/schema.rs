@@ -19,6 +19,7 @@ use protobuf::Protobuf;
 pub(crate) use decoder::{Decoded, Decoder};
 pub(crate) use encoder::Encoder;
 pub(crate) use frame::{Part, SchemaId};
+pub(crate) use protobuf::files::serialized;
 pub(crate) use registry::Registry;
 
 pub(crate) const MAX_SCHEMA_BYTES: usize = 1 << 20;

@@ -48,6 +48,17 @@ def protobuf_order() -> Any:
     return message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Events.Order"))(price=price, **COMMON)
 
 
+def use_protobuf_text(url: str) -> None:
+    """Java's serializers register `.proto` text, and this client reads only descriptors."""
+    writer, registry = SchemaRegistryClient({"url": url}), SchemaRegistryClient({"url": url})
+    writer.register_schema("part", Schema('syntax = "proto3"; message Part {}', "PROTOBUF"))
+    text = 'syntax = "proto3"; import "part.proto"; message Customer { string name = 1; Part part = 2; }'
+    writer.register_schema("text-value", Schema(text, "PROTOBUF", [SchemaReference("part.proto", "part", 1)]))
+    customer, context = protobuf_order().customer, SerializationContext("text", MessageField.VALUE)
+    serializer = ProtobufSerializer(type(customer), registry, {"auto.register.schemas": False, "use.latest.version": True})
+    assert ProtobufDeserializer(type(customer), {}, registry)(serializer(customer, context), context) == customer
+
+
 def main(action: str, bootstrap: str, url: str) -> None:
     registry = SchemaRegistryClient({"url": url})
     schema, message = avro_schema(registry), protobuf_order()
@@ -71,6 +82,7 @@ def main(action: str, bootstrap: str, url: str) -> None:
             assert copy == value, (copy, value)
     assert producer.flush(60) == 0
     consumer.close()
+    use_protobuf_text(url)
 
 
 if __name__ == "__main__":

@@ -68,7 +68,13 @@ pub(super) async fn run(
             "bytes_left",
             "stuck",
         ];
-        out.rows(&columns, &to_rows(&moves))?;
+        let mut rows = to_rows(&moves);
+        for (one, row) in moves.iter().zip(&mut rows) {
+            if one.is_size_unknown && !out.is_json() {
+                row["bytes_left"] = "unknown".into();
+            }
+        }
+        out.rows(&columns, &rows)?;
     }
     out.flush()
 }
@@ -130,6 +136,9 @@ fn progress(moves: &[Move], most_bytes: u64) -> String {
         moves.len(),
         units::bytes(left.into())
     );
+    if moves.iter().any(|one| one.is_size_unknown) {
+        line = format!("{} partitions, an unknown size left", moves.len());
+    }
     if let Some((one, why)) = moves
         .iter()
         .find_map(|one| Some((one, one.stuck.as_ref()?)))

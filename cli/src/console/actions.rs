@@ -208,9 +208,14 @@ pub(super) async fn produce_again(
     let id = client.topic(topic, false).await?.topic_id.to_string();
     let (partition, mut record) = records::find(state, client, params).await?;
     let Some(confirm) = params.get("confirm") else {
-        warn(
-            "every group reads the copy, and in a compacted topic it replaces the key's current value",
-        );
+        let verb = if record.value.is_some() {
+            "replaces"
+        } else {
+            "deletes"
+        };
+        warn(&format!(
+            "every group reads the copy, and in a compacted topic it {verb} the key's current value"
+        ));
         let summary = format!(
             "record {} will be appended to {topic}-{partition} again, with the current time",
             record.offset

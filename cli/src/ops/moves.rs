@@ -34,6 +34,8 @@ pub(crate) struct Move {
     adding: Vec<i32>,
     removing: Vec<i32>,
     pub(crate) bytes_left: u64,
+    /// The leader's size is unknown, so `bytes_left` means nothing.
+    pub(crate) is_size_unknown: bool,
     pub(crate) stuck: Option<String>,
 }
 
@@ -205,7 +207,9 @@ fn assess(
         )),
         None => None,
     };
+    let leader_size = sizes.get(&(topic.clone(), row.partition_index, leader));
     Move {
+        is_size_unknown: leader_size.is_none() && !copying.is_empty(),
         topic,
         partition: row.partition_index,
         replicas: row.replicas,
@@ -213,5 +217,21 @@ fn assess(
         removing: row.removing_replicas,
         bytes_left,
         stuck,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_size_of_a_move_without_a_leader_is_unknown() {
+        let row = OngoingPartitionReassignment {
+            replicas: vec![1, 2],
+            adding_replicas: vec![2],
+            ..Default::default()
+        };
+        let known = (&Sizes::new(), &Reports::default());
+        assert!(assess("t".into(), row, None, &[2], known).is_size_unknown);
     }
 }

@@ -66,6 +66,35 @@ impl Store {
         }
     }
 
+    /// Replaces `.proto` text in a response with its descriptor, which is the only form that some clients read.
+    fn serialize(&self, mut found: Value) -> Outcome {
+        if found["schemaType"] != "PROTOBUF" {
+            return Ok(found);
+        }
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let (mut imports, mut pending) = (BTreeMap::new(), vec![found.clone()]);
+        while let Some(schema) = pending.pop() {
+            for one in schema["references"].as_array().into_iter().flatten() {
+                let import = self.version(&text(&one["subject"]), &one["version"].to_string())?;
+                if imports
+                    .insert(text(&one["name"]), text(&import["schema"]))
+                    .is_none()
+                {
+                    pending.push(import);
+                }
+            }
+        }
+        let invalid = Rejection(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            42201,
+            "the Protobuf schema is invalid",
+        );
+        let descriptor =
+            crate::schema::serialized(&text(&found["schema"]), Vec::from_iter(imports));
+        found["schema"] = descriptor.map_err(|_| invalid)?.into();
+        Ok(found)
+    }
+
     fn schema(&self, key: &str, value: &Value) -> Outcome {
         self.schemas
             .iter()
@@ -128,13 +157,17 @@ impl Store {
             .as_str()
             .ok_or_else(|| invalid("the body must be JSON with the string \"schema\""))?;
         let format = body["schemaType"].as_str().unwrap_or("AVRO");
-        let content: Value = match format {
+        let mut content: Value = match format {
             "AVRO" | "JSON" => {
                 serde_json::from_str(text).map_err(|_| invalid("the schema is not JSON"))?
             }
             "PROTOBUF" => text.into(),
             _ => return Err(invalid("schemaType must be AVRO, JSON or PROTOBUF")),
         };
+        // Avro has two spellings of a primitive type.
+        if format == "AVRO" && content == json!({"type": content["type"]}) {
+            content = content["type"].take();
+        }
         let references = body["references"].as_array().cloned().unwrap_or_default();
         for one in &references {
             self.version(
@@ -161,7 +194,12 @@ impl Registry {
         );
         let body = request.body().as_ref().ok_or(too_large)?;
         let mut store = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        store.respond(request.method().as_str(), request.uri().path(), body)
+        let found = store.respond(request.method().as_str(), request.uri().path(), body)?;
+        let mut query = request.uri().query().unwrap_or_default().split('&');
+        match query.any(|pair| pair == "format=serialized") {
+            true => store.serialize(found),
+            false => Ok(found),
+        }
     }
 }
 
@@ -216,6 +254,7 @@ mod tests {
         assert_eq!(post("/subjects/a/versions", "[]"), Ok(json!([1, 1])));
         assert_eq!(post("/subjects/a", "\"int\""), Err(NO_SCHEMA));
         assert_eq!(post("/subjects/a/versions", "\"int\""), Ok(json!([2, 2])));
+        assert_eq!(post("/subjects/a", r#"{"type":"int"}"#), Ok(json!([2, 2])));
         assert_eq!(post("/subjects/a/versions", "[ ]"), Ok(json!([1, 1])));
         assert_eq!(
             post("/subjects/b%2Fc+/versions", "\"int\""),

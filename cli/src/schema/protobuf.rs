@@ -1,6 +1,6 @@
 //! Protobuf messages and their JSON mapping.
 
-mod files;
+pub(super) mod files;
 
 use std::io;
 use std::path::Path;

@@ -202,7 +202,7 @@ async fn check_job_timeout(client: &mut Client, command: &Create) -> Result<(), 
     .await
     {
         Err(Failure::Said(why)) => Err(Failure::Said(format!(
-            "cannot use this --job-timeout: {why}"
+            "--job-timeout must be from the shortest lock duration to 7d, and was refused as a lock duration: {why}"
         ))),
         checked => checked,
     }

@@ -104,6 +104,14 @@ pub(super) fn compile(
         .ok_or_else(|| Error::file_not_found(ROOT))
 }
 
+/// Returns a schema's descriptor in base64.
+pub(crate) fn serialized(text: &str, references: References) -> Result<String, Error> {
+    Ok(match descriptor(text) {
+        Some(_) => text.to_owned(),
+        None => BASE64_STANDARD.encode(compile(text, references, None)?.encode_to_vec()),
+    })
+}
+
 /// The compiler limits the nesting of messages, but not that of an option's value.
 fn check_nesting(text: &str) -> Result<(), String> {
     let (mut rest, mut depth) = (text.bytes().peekable(), 0_usize);
