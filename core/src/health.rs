@@ -63,7 +63,7 @@ pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 
 /// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
 /// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`.
-/// The epoch is -1 if the directory has lost that record. Unstable.
+/// The epoch is -1 if the directory has lost that record. A further field can have the greatest timestamp of its batch. Unstable.
 #[doc(hidden)]
 pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 
@@ -124,6 +124,7 @@ pub(crate) fn report(
                 .map(|(partition, cause)| format!("{}:{}", partition.folder(), cause.name()))
                 .collect()
         }
+        UNRECOVERED_OBJECTS if image.predecessors().next().is_none() => Vec::new(),
         UNRECOVERED_OBJECTS => {
             // A directory's key is longer than a partition's name.
             let directories = evidence.unrecovered_objects.iter().take(MAX_LISTED / 2);
@@ -150,7 +151,14 @@ pub(crate) fn report(
         }
         FOREIGN_NODES => node_ids([&evidence.own.foreign, &evidence.relayed.foreign]),
         UNRECOVERED => {
-            let directories = evidence.unrecovered.iter().take(MAX_LISTED);
+            // Without its bookmark, the copy of a later topic would look like that of a deleted one.
+            let later = evidence.comparable.iter().filter(|log| {
+                image.partition(log.topic_id, log.partition).is_none()
+                    && log.bookmarks.iter().any(|it| image.lacks_bookmark(it))
+            });
+            let directories = (evidence.unrecovered.iter())
+                .chain(later.map(|log| &log.name))
+                .take(MAX_LISTED);
             directories.map(ToString::to_string).collect()
         }
         QUARANTINED_REPLICAS => {
@@ -204,8 +212,8 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
         ..
     } = log;
     // A stray replica may have rejoined the ISR after an election that has not recorded its end.
-    let is_overruled =
-        *epoch < image.partition(*topic_id, *partition)?.unclean_epoch && !name.ends_with("-stray");
+    let is_overruled = *epoch < image.partition(*topic_id, *partition)?.unclean_epoch
+        && (name.ends_with("-overruled") || name.ends_with("-damaged"));
     // The election has accepted only the loss of what its winner lacked.
     let elected = image.elected_end((*topic_id, *partition));
     let (offset, epoch) = match is_overruled {
@@ -215,8 +223,9 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
     let remote = image.remote_log(*topic_id, *partition);
     let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(&offset));
     let tier = if is_remote { 'r' } else { 'l' };
+    let time = log.timestamp.map(|ms| format!(":{ms}")).unwrap_or_default();
     Some(format!(
-        "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}"
+        "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}{time}"
     ))
 }
 

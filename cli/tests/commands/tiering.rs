@@ -181,7 +181,7 @@ fn health_fails_for_a_corrupt_object_once_it_is_read_and_for_a_truncated_one_at_
 }
 
 #[test]
-fn objects_that_arrive_after_a_recovery_fail_health_until_its_inventory_is_deleted() {
+fn objects_that_arrive_after_a_recovery_fail_health_until_that_is_accepted() {
     let store = empty_store("late");
     let node = start("tiering-late", &store);
     node.ok(&format!("topics create t -p 1 {TIERED}"));
@@ -200,12 +200,20 @@ fn objects_that_arrive_after_a_recovery_fail_health_until_its_inventory_is_delet
     )
     .unwrap();
     let refusal = String::from_utf8(recover.output().unwrap().stderr).unwrap();
-    assert!(refusal.contains("after an earlier recovery"), "{refusal}");
+    assert!(
+        refusal.contains("an earlier recovery has not seen"),
+        "{refusal}"
+    );
     let node = Node::start_in(directory);
     wait_for_health(&node, r#""unrecovered_objects":[""#);
-    let inventory = files(&store)
-        .into_iter()
-        .find(|it| it.ends_with("inventory"));
-    fs::remove_file(inventory.unwrap()).unwrap();
+    node.ok("configs unset broker all remote.log.predecessors");
     wait_for_health(&node, HEALTHY);
+
+    node.pipe("produce t", numbers(10));
+    node.wait_for("topics describe t -o json", r#""bytes":0,"#);
+    let directory = node.directory.clone();
+    drop(node);
+    recover.args(["--override", "remote.log.storage.url="]);
+    assert!(recover.output().unwrap().status.success());
+    wait_for_health(&Node::start_in(directory), r#""unrecovered_objects":[""#);
 }

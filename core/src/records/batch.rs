@@ -199,8 +199,9 @@ impl Header {
         self.count == 0 && !self.has_producer() && !self.is_control()
     }
 
-    /// Returns true if compaction may have rewritten the batch, so that it can differ between replicas.
-    pub(crate) fn may_be_compacted(&self) -> bool {
+    /// Returns true if compaction may have rewritten the batch, so that it can differ between replicas. Unstable.
+    #[doc(hidden)]
+    pub fn may_be_compacted(&self) -> bool {
         self.count <= self.last_offset_delta
             || self.delete_horizon().is_some()
             || self.has_dropped_deletions()

@@ -24,7 +24,7 @@ use crate::io::{clock, entropy};
 use crate::storage::holds_logs;
 use crate::telemetry::events::{NodeEvent, report};
 
-pub(crate) const FOLDER: &str = "__cluster_metadata-0";
+pub(super) const FOLDER: &str = "__cluster_metadata-0";
 pub(super) const FILE: &str = "journal.log";
 /// What will replace the journal, while it is written.
 const NEXT: &str = "journal.next";

@@ -3,7 +3,7 @@
 #[cfg(simulated)]
 pub(crate) mod audit;
 mod foreign;
-pub(crate) mod journal;
+mod journal;
 mod members;
 mod recover;
 #[cfg(all(test, simulated))]

@@ -151,7 +151,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             .filter(|_| options.kind == RecoveryKind::LostQuorum)
         {
             // Before the adoption, so that no object arrives unnoticed between the two.
-            let taken = Inventory::take(store, image.cluster_id.unwrap_or_default()).await;
+            let taken = Inventory::take(store, &image).await;
             let (taken, late) = taken.map_err(store_error)?;
             inventory = Some(taken);
             image.begin_recovery();
@@ -179,6 +179,9 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         );
         let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
+        if keeps_id {
+            image.succeed(&former);
+        }
         if let Some(store) = store {
             let successor = former.cluster_id.filter(|_| keeps_id);
             let mut keys = Vec::from_iter(successor.map(|former| successor_marker(former, id)));

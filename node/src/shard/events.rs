@@ -49,6 +49,9 @@ impl Shard {
                 self.handle(CoreEvent::Listed(id, listing))
             }
             Event::Tiering(tiering::Event::Unrecovered(directories)) => {
+                self.own
+                    .remote
+                    .on_unrecovered(self.node.image(), &directories);
                 self.handle(CoreEvent::Found(Finding::UnrecoveredObjects(directories)))
             }
             Event::Tiering(tiering::Event::CheckFailed(error)) => {

@@ -24,7 +24,7 @@ const RECOVERED: &str = "recovered";
 pub(crate) struct Bookmark {
     data: PathBuf,
     /// What earlier processes have written, until it is checked.
-    earlier: Vec<String>,
+    pub(super) earlier: Vec<String>,
     /// The metadata has failed the check.
     pub(crate) is_lacking: bool,
     /// Set once the metadata has passed the check. Otherwise the files stay as they are, for the next start.

@@ -151,7 +151,7 @@ pub(super) async fn recorded_partition(directory: &Path) -> Option<i32> {
 /// Returns true if the node gives this name to a directory other than that of a log in use.
 pub(super) fn is_own_name(name: &str) -> bool {
     [HELD, super::journal::DIRECTORY].contains(&name)
-        || name == crate::quorum::journal::FOLDER
+        || name.starts_with("__cluster_metadata-")
         || [DELETED, STRAY, DAMAGED, OVERRULED]
             .iter()
             .any(|end| name.ends_with(end))

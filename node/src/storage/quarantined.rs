@@ -7,6 +7,7 @@ use highwater_core::Offset;
 use highwater_core::live::QuarantinedLog;
 use highwater_core::records::Header;
 
+use super::bookmark::Bookmark;
 use super::checkpoint::read_mark;
 use super::folders::{DAMAGED, Owner, is_own_name, owner, recorded_partition};
 use super::recover::segment_files;
@@ -30,6 +31,9 @@ pub(super) async fn read_copies(
         if let Ok(Some(mut log)) = read(data, &path).await {
             // These separate the fields of a report.
             log.name = path.replace([',', ':', '@'], "?").into();
+            if let Some((parent, _)) = path.rsplit_once('/') {
+                log.bookmarks = Bookmark::read(&data.join(parent)).await.earlier;
+            }
             found.push((path, log));
         } else if path.split('/').count() < MAX_DEPTH {
             let entries = disk::list(&data.join(&path)).await.unwrap_or_default();
@@ -58,12 +62,14 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
     let mut segments = segment_files(&directory).await?;
     segments.retain(|segment| segment.id.base < committed);
     segments.sort_by_key(|segment| segment.id);
-    let (mut offset, mut epoch) = (-1, -1);
+    let (mut offset, mut epoch, mut timestamp) = (-1, -1, None);
     for segment in segments.iter().rev() {
         let path = directory.join(segment.id.to_string());
         let file = File::open_in_background(&path, Open::Read).await?;
         if let Some(last) = last_batch(&file, committed).await? {
             (offset, epoch) = (last.last_offset(), last.leader_epoch);
+            timestamp =
+                (!is_own_name(name) && !last.may_be_compacted()).then_some(last.max_timestamp);
             break;
         }
     }
@@ -76,6 +82,8 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
             offset,
             epoch,
             missing_end,
+            timestamp,
+            bookmarks: Vec::new(),
         }),
     )
 }

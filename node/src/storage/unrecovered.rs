@@ -83,15 +83,10 @@ pub(super) async fn watch(
                 unmarked.remove(&log);
             }
         }
-        let Ok(mut listing) = known.refreshed(&data, &former).await else {
+        let Ok(mut listing) = known.refreshed(&data, &former, &copies).await else {
             clock::sleep(INTERVAL).await;
             continue;
         };
-        for (path, log) in &copies {
-            if disk::exists(&data.join(path)).await.unwrap_or(true) {
-                listing.comparable.insert(path.clone(), log.clone());
-            }
-        }
         for name in unmarked.iter().map(|log| with_end(log, ROLLED_BACK)) {
             if !listing.unrecovered.contains(&name) {
                 listing.unrecovered.push(name);
@@ -141,9 +136,21 @@ pub(super) async fn watch(
 
 impl Listing {
     /// Lists the data directory. It reads only the quarantined directories that this listing lacks.
-    async fn refreshed(&self, data: &Path, former: &[String]) -> io::Result<Self> {
+    async fn refreshed(
+        &self,
+        data: &Path,
+        former: &[String],
+        copies: &[(String, QuarantinedLog)],
+    ) -> io::Result<Self> {
         let (entries, mut next) = (disk::list(data).await?, Self::default());
         let is_recovering = entries.iter().any(|entry| former.contains(&entry.name));
+        for (path, log) in copies {
+            match disk::exists(&data.join(path)).await {
+                Ok(false) => {}
+                _ if is_recovering => next.unrecovered.push(log.name.to_string()),
+                _ => _ = next.comparable.insert(path.clone(), log.clone()),
+            }
+        }
         for disk::Entry { name, dir, .. } in entries {
             let is_stray = dir && name.ends_with(STRAY);
             if name.ends_with(ROLLED_BACK)

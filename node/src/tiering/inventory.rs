@@ -1,12 +1,15 @@
 //! Records which objects `highwater recover` has seen, so that those which reach the store later fail the health check.
 //!
-//! That happens if the store was still being copied, or the former cluster was still running. docs/tiered-storage.md has the format.
+//! That happens if the store was still being copied, or the former cluster was still running. A store without an inventory is one that the
+//! recovery has not seen, so all of its objects count. docs/tiered-storage.md has the format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
+use std::sync::Weak;
 use std::time::Duration;
 
-use highwater_core::remote::{ObjectName, TopicDirectory, marker_directory};
+use highwater_core::metadata::Image;
+use highwater_core::remote::{ObjectName, TopicDirectory, marker_directory, successor_in};
 use highwater_core::wire::Uuid;
 
 use super::Event;
@@ -20,8 +23,6 @@ const MAX_BYTES: u64 = 256 << 20;
 
 #[derive(PartialEq, Eq, Debug, Default)]
 pub(crate) struct Inventory {
-    /// The clusters that the recovered one replaces.
-    clusters: BTreeSet<Uuid>,
     /// The first and the last object in each partition's directory. One that was missing between them counts as lost.
     partitions: BTreeMap<String, (ObjectName, ObjectName)>,
 }
@@ -32,33 +33,66 @@ fn key(cluster: Uuid) -> String {
 
 impl Inventory {
     /// Lists the objects of a cluster and its predecessors. Also returns the directories with objects that its own recovery has missed.
-    pub(crate) async fn take(store: &Store, cluster: Uuid) -> io::Result<(Self, Vec<String>)> {
-        let earlier = Self::read(store, cluster).await?.unwrap_or_default();
-        let mut present = Self::default();
-        present.add(store, &earlier.clusters).await?;
-        let late = earlier.missed(&present);
-        present.add(store, &[cluster].into()).await?;
+    pub(crate) async fn take(store: &Store, image: &Image) -> io::Result<(Self, Vec<String>)> {
+        let cluster = image.cluster_id.unwrap_or_default();
+        let (mut present, late) =
+            Self::compare(store, cluster, image.predecessors().collect()).await?;
+        present.add_cluster(store, cluster).await?;
+        // The recovered cluster reads these as soon as they arrive.
+        for topic in image.topics.values() {
+            for number in 0..topic.partitions.len() as i32 {
+                for object in (0..).map_while(|at| image.remote_object(topic.id, number, at)) {
+                    present.add(&object.key);
+                }
+            }
+        }
         Ok((present, late))
     }
 
-    async fn add(&mut self, store: &Store, clusters: &BTreeSet<Uuid>) -> io::Result<()> {
-        self.clusters.extend(clusters);
-        for cluster in clusters {
-            let mut topics = store.list(&format!("{cluster}/")).await?;
-            topics.retain(|entry| TopicDirectory::parse(&entry.key).is_some());
-            for topic in topics {
-                let partitions = store.list(&topic.key).await?.into_iter();
-                for directory in partitions.map(|it| it.key).filter(|key| key.ends_with('/')) {
-                    let objects = store.list(&directory).await?;
-                    let names = (objects.iter())
-                        .filter_map(|it| ObjectName::parse(it.key.strip_prefix(&directory)?));
-                    if let Some(range) = names.clone().min().zip(names.max()) {
-                        self.partitions.insert(directory, range);
-                    }
+    /// Lists the objects of a cluster's predecessors and of their other successors, and the directories that its inventory does not cover.
+    async fn compare(
+        store: &Store,
+        cluster: Uuid,
+        mut pending: Vec<Uuid>,
+    ) -> io::Result<(Self, Vec<String>)> {
+        let (mut present, mut seen) = (Self::default(), BTreeSet::from([cluster]));
+        while let Some(other) = pending.pop() {
+            if seen.insert(other) {
+                let markers = store.list(&marker_directory(other)).await?;
+                pending.extend(markers.iter().filter_map(|it| successor_in(&it.key)));
+                present.add_cluster(store, other).await?;
+            }
+        }
+        let late = match present.partitions.is_empty() {
+            true => Vec::new(),
+            false => Self::read(store, cluster).await?.missed(&present),
+        };
+        Ok((present, late))
+    }
+
+    async fn add_cluster(&mut self, store: &Store, cluster: Uuid) -> io::Result<()> {
+        let mut topics = store.list(&format!("{cluster}/")).await?;
+        topics.retain(|entry| TopicDirectory::parse(&entry.key).is_some());
+        for topic in topics {
+            let partitions = store.list(&topic.key).await?;
+            for partition in partitions.iter().filter(|it| it.key.ends_with('/')) {
+                for object in store.list(&partition.key).await? {
+                    self.add(&object.key);
                 }
             }
         }
         Ok(())
+    }
+
+    fn add(&mut self, key: &str) {
+        let directory = key.trim_end_matches(|c| c != '/');
+        if let Some(name) = ObjectName::parse(&key[directory.len()..]) {
+            let range = self
+                .partitions
+                .entry(directory.to_owned())
+                .or_insert((name, name));
+            *range = (range.0.min(name), range.1.max(name));
+        }
     }
 
     /// Returns the directories in which a later inventory has further objects.
@@ -75,95 +109,68 @@ impl Inventory {
         upload.finish().await
     }
 
-    async fn read(store: &Store, cluster: Uuid) -> io::Result<Option<Self>> {
-        let key = key(cluster);
-        let bytes = match store.download(&key, 0..u64::MAX).await {
-            Ok(mut download) => {
-                download
-                    .read(download.left().min(MAX_BYTES) as usize)
-                    .await?
+    /// A missing or corrupt inventory covers nothing.
+    async fn read(store: &Store, cluster: Uuid) -> io::Result<Self> {
+        let mut download = match store.download(&key(cluster), 0..u64::MAX).await {
+            Err(error)
+                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::UnexpectedEof) =>
+            {
+                return Ok(Self::default());
             }
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(error),
+            download => download?,
         };
-        let corrupt = || io::Error::new(ErrorKind::UnexpectedEof, format!("{key} is corrupt"));
-        let decoded = str::from_utf8(&bytes).ok().and_then(Self::decode);
-        decoded.map(Some).ok_or_else(corrupt)
+        let bytes = download
+            .read(download.left().min(MAX_BYTES) as usize)
+            .await?;
+        Ok(str::from_utf8(&bytes)
+            .ok()
+            .and_then(Self::decode)
+            .unwrap_or_default())
     }
 
     fn encode(&self) -> String {
-        let clusters = self.clusters.iter().map(|id| format!("{id}\n"));
-        let partitions = (self.partitions.iter())
+        let lines = (self.partitions.iter())
             .map(|(directory, (first, last))| format!("{first} {last} {directory}\n"));
-        [
-            HEADER,
-            &String::from_iter(clusters.chain(partitions)),
-            TRAILER,
-        ]
-        .concat()
+        [HEADER, &String::from_iter(lines), TRAILER].concat()
     }
 
     fn decode(text: &str) -> Option<Self> {
-        let mut inventory = Self::default();
-        for line in text.strip_prefix(HEADER)?.strip_suffix(TRAILER)?.lines() {
-            if let [first, last, directory] = Vec::from_iter(line.splitn(3, ' '))[..] {
-                let range = (ObjectName::parse(first)?, ObjectName::parse(last)?);
-                inventory.partitions.insert(directory.to_owned(), range);
-            } else {
-                inventory.clusters.insert(Uuid::parse(line)?);
-            }
-        }
-        Some(inventory)
+        let lines = text.strip_prefix(HEADER)?.strip_suffix(TRAILER)?.lines();
+        let partitions = lines.map(|line| {
+            let [first, last, directory] = Vec::from_iter(line.splitn(3, ' ')).try_into().ok()?;
+            Some((
+                directory.to_owned(),
+                (ObjectName::parse(first)?, ObjectName::parse(last)?),
+            ))
+        });
+        Some(Self {
+            partitions: partitions.collect::<Option<_>>()?,
+        })
     }
 }
 
-/// Compares the store with a cluster's inventory for as long as that exists. The wait doubles from `min_wait` to `max_wait` while they agree.
+/// Compares the store with a cluster's inventory while `is_wanted` lives. The wait doubles from `min_wait` to `max_wait`.
 pub(super) async fn watch(
     store: Store,
-    cluster: Uuid,
+    (cluster, predecessors): (Uuid, Vec<Uuid>),
     (min_wait, max_wait): (Duration, Duration),
+    is_wanted: Weak<()>,
     events: Sender<Event>,
 ) {
-    let (mut wait, mut reported) = (min_wait, Vec::new());
-    loop {
-        let (late, is_settled) = match late_directories(&store, cluster).await {
-            Ok(None) => break,
-            Ok(Some(late)) if late.is_empty() => (late, true),
-            Ok(Some(late)) => (late, false),
-            Err(error) => {
-                let _ = events.send(Event::CheckFailed(super::convert(&error)));
-                match error.kind() {
-                    ErrorKind::UnexpectedEof => (vec![key(cluster)], false),
-                    _ => (reported.clone(), false),
+    let mut wait = min_wait;
+    while is_wanted.strong_count() > 0 {
+        let _ = events.send(
+            match Inventory::compare(&store, cluster, predecessors.clone()).await {
+                Ok((_, late)) => Event::Unrecovered(late),
+                Err(error) => {
+                    wait = min_wait;
+                    Event::CheckFailed(super::convert(&error))
                 }
-            }
-        };
-        if late != reported {
-            if let Some(directory) = late.first() {
-                tracing::error!(
-                    event = "remote_objects_unrecovered",
-                    directory,
-                    inventory = key(cluster),
-                    "objects have reached the store after the recovery; see docs/operations.md#unrecovered-objects"
-                );
-            }
-            let _ = events.send(Event::Unrecovered(late.clone()));
-            reported = late;
-        }
-        clock::sleep(if is_settled { wait } else { min_wait }).await;
+            },
+        );
+        clock::sleep(wait).await;
         wait = (2 * wait).min(max_wait);
     }
-    let _ = events.send(Event::Unrecovered(Vec::new()));
-}
-
-/// Returns `None` if the cluster has no inventory.
-async fn late_directories(store: &Store, cluster: Uuid) -> io::Result<Option<Vec<String>>> {
-    let Some(recorded) = Inventory::read(store, cluster).await? else {
-        return Ok(None);
-    };
-    let mut present = Inventory::default();
-    present.add(store, &recorded.clusters).await?;
-    Ok(Some(recorded.missed(&present)))
 }
 
 #[cfg(test)]
@@ -172,7 +179,7 @@ mod tests {
 
     fn version_1(first: u8, last: u8, directory: &str) -> String {
         format!(
-            "highwater inventory 1\nfYiG3K7IBfzUcScjT0f7RA\n{first:020}-1-7.segment {last:020}-1-7.segment {directory}\nend\n"
+            "highwater inventory 1\n{first:020}-1-7.segment {last:020}-1-7.segment {directory}\nend\n"
         )
     }
 

@@ -48,6 +48,8 @@ pub(crate) struct Remote {
     chunk_bytes: u32,
     events: Sender<Event>,
     reported: BTreeMap<(&'static str, Cause), Duration>,
+    /// Replacing it ends [`inventory::watch`].
+    inventory_watch: Arc<()>,
 }
 
 impl Remote {
@@ -69,6 +71,7 @@ impl Remote {
             chunk_bytes: settings.chunk_bytes,
             events,
             reported: BTreeMap::new(),
+            inventory_watch: Arc::default(),
         }
     }
 
@@ -90,10 +93,10 @@ impl Remote {
         });
     }
 
-    /// Starts to look for objects that a recovery has missed. A cluster that clients know by its internal id has replaced no other.
+    /// Starts to look for objects that a recovery has missed.
     pub(crate) fn watch_inventory(&self, image: &Image, config: &Config) {
         if let (Some((store, _, works)), Some(id)) = (&self.connection, image.cluster_id)
-            && image.public_cluster_id().as_deref() != Some(&id.to_string())
+            && image.predecessors().next().is_some()
         {
             let waits = [
                 config.remote_task_interval_ms,
@@ -102,10 +105,24 @@ impl Remote {
             .map(|ms| Duration::from_millis(ms.into()));
             works.spawn(inventory::watch(
                 store.clone(),
-                id,
+                (id, image.predecessors().collect()),
                 waits.into(),
+                Arc::downgrade(&self.inventory_watch),
                 self.events.clone(),
             ));
+        }
+    }
+
+    /// Logs the result of a comparison with the inventory, unless the operator has ended that check.
+    pub(crate) fn on_unrecovered(&mut self, image: &Image, directories: &[String]) {
+        if image.predecessors().next().is_none() {
+            self.inventory_watch = Arc::default();
+        } else if let Some(directory) = directories.first() {
+            tracing::error!(
+                event = "remote_objects_unrecovered",
+                directory,
+                "the store has objects that the recovery has not seen; see docs/operations.md#unrecovered-objects"
+            );
         }
     }
 

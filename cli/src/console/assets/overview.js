@@ -17,7 +17,7 @@ const DETAILS = {
   failed_replicas: "Failed replicas",
   lost_replicas: "Lost replicas",
   unrecovered_replicas: "Unrecovered replicas",
-  unrecovered_objects: "Objects that arrived after the recovery",
+  unrecovered_objects: "Objects that the recovery has not seen",
   lost_objects: "Replicas with lost objects",
   unreadable_objects: "Replicas that cannot read an object",
   groups_beyond_log_end: "Groups beyond the log end",

@@ -30,6 +30,7 @@ struct Directory<'a> {
     offset: Offset,
     epoch: i32,
     is_remote: bool,
+    timestamp: Option<i64>,
 }
 
 /// Returns them as `DIRECTORY@BROKER`, and whether it has checked all `reported` ones.
@@ -63,8 +64,20 @@ pub(super) async fn find(
 
 impl<'a> Directory<'a> {
     fn parse(entry: &str, topics: &'a [Topic]) -> Option<Self> {
-        let [name, id, partition, offset, epoch, tier, broker] =
-            Vec::from_iter(entry.split([':', '@'])).try_into().ok()?;
+        let fields = Vec::from_iter(entry.split([':', '@']));
+        let [
+            name,
+            id,
+            partition,
+            offset,
+            epoch,
+            tier,
+            ref timestamp @ ..,
+            broker,
+        ] = fields[..]
+        else {
+            return None;
+        };
         let (id, partition) = (Uuid::parse(id)?, partition.parse().ok()?);
         let topic = topics.iter().find(|topic| topic.topic_id == id)?;
         let placed = (topic.partitions.iter()).find(|one| one.partition_index == partition)?;
@@ -77,6 +90,7 @@ impl<'a> Directory<'a> {
             offset: offset.parse().ok()?,
             epoch: epoch.parse().ok()?,
             is_remote: tier == "r",
+            timestamp: timestamp.first().and_then(|ms| ms.parse().ok()),
         })
     }
 
@@ -88,7 +102,7 @@ impl<'a> Directory<'a> {
                 client.fetch_partition((self.topic, self.partition), self.offset, 1, READ_TIMEOUT);
             let first = Header::parse(&read.await.ok()??.batches)?;
             // If compaction has removed the record, only a later one of the same epoch shows that the leader has had it.
-            return Some(first.leader_epoch == self.epoch);
+            return Some(first.leader_epoch == self.epoch && self.may_be(&first));
         }
         // Without the record's epoch, only the end of the leader's log can be compared.
         let is_known = self.epoch >= 0;
@@ -112,8 +126,30 @@ impl<'a> Directory<'a> {
             .await
             .ok()?;
         let end = response.topics.first()?.partitions.first()?;
-        (end.error_code == 0).then_some(
+        let has_offset = (end.error_code == 0).then_some(
             (!is_known || end.leader_epoch == self.epoch) && end.end_offset > self.offset,
-        )
+        )?;
+        if !has_offset || self.timestamp.is_none() {
+            return Some(has_offset);
+        }
+        let read =
+            client.fetch_partition((self.topic, self.partition), self.offset, 1, READ_TIMEOUT);
+        match read.await {
+            Err(error)
+                if error.code() == Some(highwater_core::ErrorCode::OffsetOutOfRange.code()) =>
+            {
+                Some(true)
+            }
+            read => Some(self.may_be(&Header::parse(&read.ok()??.batches)?)),
+        }
+    }
+
+    /// Returns false if the leader's batch at the record's offset is another one than the directory's.
+    fn may_be(&self, batch: &Header) -> bool {
+        self.timestamp.is_none_or(|ms| {
+            batch.may_be_compacted()
+                || batch.base_offset > self.offset
+                || (batch.last_offset(), batch.max_timestamp) == (self.offset, ms)
+        })
     }
 }

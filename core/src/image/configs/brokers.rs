@@ -41,6 +41,7 @@ const CHANGEABLE: &[(&str, Kind)] = &[
     ("remote.log.manager.fetch.max.bytes.per.second", Number(1)),
     ("remote.log.manager.follower.thread.pool.size", COUNT),
     ("remote.log.reader.threads", COUNT),
+    (crate::image::store::PREDECESSORS, Text),
     (crate::image::STORE_ID, Text),
     ("replica.alter.log.dirs.io.max.bytes.per.second", Number(0)),
     ("sasl.kerberos.min.time.before.relogin", Number(0)),

@@ -168,7 +168,10 @@ pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option
     if name.starts_with("log.flush.interval.") && flush == FlushPolicy::Sync {
         return None;
     }
-    if matches!(name, "cordoned.log.dirs" | STORE_ID) {
+    if matches!(
+        name,
+        "cordoned.log.dirs" | "remote.log.predecessors" | STORE_ID
+    ) {
         return None;
     }
     if matches!(name, "num.io.threads" | "num.network.threads")

@@ -80,7 +80,7 @@ pub(super) async fn left_out(
     });
     let late = (!late.is_empty()).then(|| {
         let directories = late.join(", ");
-        format!("objects in {directories} have arrived after an earlier recovery (see docs/operations.md#unrecovered-objects)")
+        format!("an earlier recovery has not seen the objects in {directories} (see docs/operations.md#unrecovered-objects)")
     });
     Ok(contested
         .into_iter()
