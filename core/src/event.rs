@@ -234,8 +234,8 @@ pub struct QuarantinedLog {
     pub epoch: Epoch,
     /// The commit point of a damaged directory, if its records end before that.
     pub missing_end: Option<Offset>,
-    /// For an operator's copy: the greatest timestamp of the record's batch, because a restored cluster uses its leader epochs again.
+    /// For a stray directory or an operator's copy: the greatest timestamp of the record's batch. A restored cluster reuses epochs.
     pub timestamp: Option<i64>,
-    /// For a copy of a whole data directory: its [bookmarks](crate::metadata::Image::bookmark).
-    pub bookmarks: Vec<String>,
+    /// For an operator's copy: the [bookmarks](crate::metadata::Image::bookmark) that were copied with it.
+    pub bookmarks: Option<Vec<String>>,
 }

@@ -151,11 +151,8 @@ pub(crate) fn report(
         }
         FOREIGN_NODES => node_ids([&evidence.own.foreign, &evidence.relayed.foreign]),
         UNRECOVERED => {
-            // Without its bookmark, the copy of a later topic would look like that of a deleted one.
-            let later = evidence.comparable.iter().filter(|log| {
-                image.partition(log.topic_id, log.partition).is_none()
-                    && log.bookmarks.iter().any(|it| image.lacks_bookmark(it))
-            });
+            let later =
+                (evidence.comparable.iter()).filter(|log| may_be_of_lost_partition(image, log));
             let directories = (evidence.unrecovered.iter())
                 .chain(later.map(|log| &log.name))
                 .take(MAX_LISTED);
@@ -199,6 +196,14 @@ fn node_ids<const N: usize>(lists: [&[i32]; N]) -> Vec<String> {
         .take(MAX_LISTED)
         .map(i32::to_string)
         .collect()
+}
+
+/// Returns true for an operator's copy of an unknown partition, unless its bookmarks show that this history has deleted that partition.
+fn may_be_of_lost_partition(image: &Image, log: &QuarantinedLog) -> bool {
+    let own = crate::remote::marker_directory(image.cluster_id.unwrap_or_default());
+    let is_earlier = |it: &String| it.starts_with(&own) && !image.lacks_bookmark(it);
+    image.partition(log.topic_id, log.partition).is_none()
+        && (log.bookmarks.as_ref()).is_some_and(|all| all.is_empty() || !all.iter().all(is_earlier))
 }
 
 /// Returns an entry of [`QUARANTINED_REPLICAS`], unless the topic was deleted, or an unclean election has kept no record.

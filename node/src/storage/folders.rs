@@ -157,7 +157,7 @@ pub(super) fn is_own_name(name: &str) -> bool {
             .any(|end| name.ends_with(end))
 }
 
-fn partition_number(name: &str) -> Option<&str> {
+pub(super) fn partition_number(name: &str) -> Option<&str> {
     name.rsplit('-')
         .next()
         .filter(|number| number.parse::<u32>().is_ok())

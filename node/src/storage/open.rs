@@ -18,7 +18,8 @@ use super::checkpoint::Checkpoints;
 use super::commit::Progress;
 use super::exhaustion::{RETRY_BACKOFF, lack};
 use super::folders::{
-    Turn, Turns, claim, is_claimed, is_unused, mark_unrecovered, set_aside, set_stray_aside,
+    Turn, Turns, claim, is_claimed, is_own_name, is_unused, mark_unrecovered, set_aside,
+    set_stray_aside,
 };
 use super::journal::Unreplayed;
 use super::log_files::LogFiles;
@@ -186,6 +187,9 @@ impl Opener {
             let work = || attempt(std::mem::take(&mut was_found));
             let opened = patiently(&openings, &ticket, id, &completions, work).await;
             if may_be_restored && let Ok(Ok(log)) = &opened {
+                for name in &log.subdirectories {
+                    let _ = watcher.send(Quarantine::Unknown(format!("{directory}/{name}")));
+                }
                 let end = log.recovered.segments.end();
                 let checked =
                     Box::pin(super::rollback::check(&data, &directory, topic_id, end)).await;
@@ -342,11 +346,10 @@ impl Opener {
         self.works.spawn(self.unreplayed.clone().drop_unneeded());
         let folders = std::mem::take(&mut self.found);
         let (data, completions) = (self.data.clone(), self.completions.clone());
-        let unwatched = self.unwatched.take();
+        let (unwatched, watcher) = (self.unwatched.take(), self.quarantines.clone());
         let turn = |folder: String| (self.turns.next(&folder), folder);
         let strays: Vec<(Turn, String)> = folders.into_iter().map(turn).collect();
         self.works.spawn(async move {
-            let mut others = Vec::new();
             for (mut turn, folder) in strays {
                 turn.come().await;
                 if !former_bookmarks.is_empty() {
@@ -354,14 +357,14 @@ impl Opener {
                     let _ = mark_unrecovered(&data, &folder).await;
                 }
                 quarantine_stray(&data, &folder).await;
-                others.push(folder);
+                if !is_own_name(&folder) {
+                    let _ = watcher.send(Quarantine::Unknown(folder));
+                }
             }
             if let Some(quarantines) = unwatched {
-                let copies = super::quarantined::read_copies(&data, others).await;
                 task::spawn(unrecovered::watch(
                     data,
                     former_bookmarks,
-                    copies,
                     quarantines,
                     completions,
                 ));

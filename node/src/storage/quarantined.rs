@@ -9,7 +9,7 @@ use highwater_core::records::Header;
 
 use super::bookmark::Bookmark;
 use super::checkpoint::read_mark;
-use super::folders::{DAMAGED, Owner, is_own_name, owner, recorded_partition};
+use super::folders::{DAMAGED, OVERRULED, Owner, owner, partition_number, recorded_partition};
 use super::recover::segment_files;
 use super::resync::Headers;
 use crate::io::disk::{self, File, Open};
@@ -20,20 +20,23 @@ const MAX_COPIES: usize = 101;
 /// How many levels of a directory that the node has not created are searched for logs.
 const MAX_DEPTH: usize = 3;
 
-/// Finds logs in directories that an operator has left in the data directory, such as `orders-0.bak`. Returns them with their paths.
+/// Adds the logs in a directory that an operator has left in the data directory, such as `orders-0.bak`, with their paths.
 pub(super) async fn read_copies(
     data: &Path,
-    mut pending: Vec<String>,
-) -> Vec<(String, QuarantinedLog)> {
-    pending.retain(|name| !is_own_name(name));
-    let mut found = Vec::new();
+    path: &str,
+    found: &mut Vec<(String, QuarantinedLog)>,
+) {
+    let mut pending = vec![path.to_owned()];
     while let Some(path) = pending.pop().filter(|_| found.len() < MAX_COPIES) {
-        if let Ok(Some(mut log)) = read(data, &path).await {
+        // A log with such a name is in use, or is to be quarantined.
+        let is_replica = !path.contains('/') && partition_number(&path).is_some();
+        if !is_replica && let Ok(Some(mut log)) = read(data, &path).await {
             // These separate the fields of a report.
             log.name = path.replace([',', ':', '@'], "?").into();
-            if let Some((parent, _)) = path.rsplit_once('/') {
-                log.bookmarks = Bookmark::read(&data.join(parent)).await.earlier;
-            }
+            log.bookmarks = Some(match path.rsplit_once('/') {
+                Some((parent, _)) => Bookmark::read(&data.join(parent)).await.earlier,
+                None => Vec::new(),
+            });
             found.push((path, log));
         } else if path.split('/').count() < MAX_DEPTH {
             let entries = disk::list(&data.join(&path)).await.unwrap_or_default();
@@ -41,7 +44,6 @@ pub(super) async fn read_copies(
             pending.extend(directories.map(|entry| format!("{path}/{}", entry.name)));
         }
     }
-    found
 }
 
 /// Reads `TOPIC-N-damaged`, `TOPIC-N.ID-SUFFIX` or a copy of a log. Returns `None` if it shows no committed record.
@@ -68,8 +70,10 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
         let file = File::open_in_background(&path, Open::Read).await?;
         if let Some(last) = last_batch(&file, committed).await? {
             (offset, epoch) = (last.last_offset(), last.leader_epoch);
-            timestamp =
-                (!is_own_name(name) && !last.may_be_compacted()).then_some(last.max_timestamp);
+            timestamp = (!name.ends_with(DAMAGED)
+                && !name.ends_with(OVERRULED)
+                && !last.may_be_compacted())
+            .then_some(last.max_timestamp);
             break;
         }
     }
@@ -83,7 +87,7 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
             epoch,
             missing_end,
             timestamp,
-            bookmarks: Vec::new(),
+            bookmarks: None,
         }),
     )
 }

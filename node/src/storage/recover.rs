@@ -26,6 +26,8 @@ pub(crate) struct OpenedFolder {
     pub(crate) recovered: Recovered,
     /// The log may have been rolled back, and the marker for that could not be written.
     pub(super) lacks_marker: bool,
+    /// A log has none of its own, but `cp` puts a copy there if its target exists.
+    pub(super) subdirectories: Vec<String>,
 }
 
 impl OpenedFolder {
@@ -34,6 +36,7 @@ impl OpenedFolder {
             folder,
             recovered,
             lacks_marker: false,
+            subdirectories: Vec::new(),
         }
     }
 }
@@ -114,6 +117,9 @@ pub(super) async fn recover(
         folder,
         recovered,
         lacks_marker,
+        subdirectories: (entries.into_iter())
+            .filter_map(|it| it.dir.then_some(it.name))
+            .collect(),
     }))
 }
 

@@ -34,6 +34,8 @@ const INTERVAL: Duration = Duration::from_secs(2);
 pub(super) enum Quarantine {
     /// The marker of this rolled-back log could not be written, as on a full disk. It is reported all the same, and retried.
     Unmarked(String),
+    /// The node has not created the directory at this path, which may have copies of logs.
+    Unknown(String),
     Overruled,
     Damaged,
     Other,
@@ -67,17 +69,44 @@ struct Listing {
 }
 
 /// Reports the directories at the start, and after each change. `former` has the bookmark files of the clusters that this one was
-/// recovered from. They are removed after the last directory, which ends the recovery. `copies` has further logs, by path.
+/// recovered from. They are removed after the last directory, which ends the recovery.
 pub(super) async fn watch(
     data: PathBuf,
     mut former: Vec<String>,
-    copies: Vec<(String, QuarantinedLog)>,
     mut quarantines: mpsc::UnboundedReceiver<Quarantine>,
     completions: Sender<Completion>,
 ) {
     let (is_recovered, mut reported) = (!former.is_empty(), Listing::default());
     let (mut known, mut unmarked) = (Listing::default(), BTreeSet::<String>::new());
+    let (mut causes, mut copies) = (Vec::new(), Vec::new());
     loop {
+        // The first listing needs all copies, because it can end the recovery.
+        causes.extend(std::iter::from_fn(|| quarantines.try_recv().ok()));
+        for cause in &causes {
+            if let Quarantine::Unknown(path) = cause {
+                quarantined::read_copies(&data, path, &mut copies).await;
+            }
+            if let Quarantine::Unmarked(folder) = cause {
+                tracing::warn!(
+                    event = "divergence_write_failed",
+                    folder,
+                    "failed to record that this log was rolled back; will retry, but a restart before that can forget it"
+                );
+                unmarked.insert(folder.clone());
+            }
+        }
+        // A damaged directory may have replaced one of the same name.
+        if causes.contains(&Quarantine::Damaged) {
+            known.comparable.retain(|name, _| !name.ends_with(DAMAGED));
+        }
+        // The elections of a recovered cluster follow its start.
+        while is_recovered && causes.contains(&Quarantine::Overruled) && former.is_empty() {
+            match mark_recovered(&data).await {
+                Ok(name) => former.push(name),
+                Err(_) => clock::sleep(INTERVAL).await,
+            }
+        }
+        causes.clear();
         for log in unmarked.clone() {
             if Loss::RolledBack.mark(&data, &log).await.is_ok() {
                 unmarked.remove(&log);
@@ -102,34 +131,12 @@ pub(super) async fn watch(
                 let _ = disk::remove_file(&data.join(name)).await;
             }
         }
-        let mut causes = Vec::new();
         tokio::select! {
             biased;
             count = quarantines.recv_many(&mut causes, usize::MAX) => if count == 0 {
                 return;
             },
             () = reported.may_have_changed(&data) => {}
-        }
-        for cause in &causes {
-            if let Quarantine::Unmarked(folder) = cause {
-                tracing::warn!(
-                    event = "divergence_write_failed",
-                    folder,
-                    "failed to record that this log was rolled back; will retry, but a restart before that can forget it"
-                );
-                unmarked.insert(folder.clone());
-            }
-        }
-        // A damaged directory may have replaced one of the same name.
-        if causes.contains(&Quarantine::Damaged) {
-            known.comparable.retain(|name, _| !name.ends_with(DAMAGED));
-        }
-        // The elections of a recovered cluster follow its start.
-        while is_recovered && causes.contains(&Quarantine::Overruled) && former.is_empty() {
-            match mark_recovered(&data).await {
-                Ok(name) => former.push(name),
-                Err(_) => clock::sleep(INTERVAL).await,
-            }
         }
     }
 }
@@ -222,13 +229,7 @@ mod tests {
             disk::create_dir_all(&data).await.unwrap();
             let ((causes, watched), (completions, mut found)) =
                 (mpsc::unbounded_channel(), Sender::channel());
-            task::spawn(watch(
-                data.clone(),
-                Vec::new(),
-                Vec::new(),
-                watched,
-                completions,
-            ));
+            task::spawn(watch(data.clone(), Vec::new(), watched, completions));
             causes.send(Quarantine::Unmarked(log.into())).unwrap();
             let Some(Completion::Found(Finding::Quarantined { unrecovered, .. })) =
                 found.recv().await

@@ -9,7 +9,9 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use highwater_core::metadata::Image;
-use highwater_core::remote::{ObjectName, TopicDirectory, marker_directory, successor_in};
+use highwater_core::remote::{
+    ObjectName, TopicDirectory, marker_directory, successor_in, successor_marker,
+};
 use highwater_core::wire::Uuid;
 
 use super::Event;
@@ -147,6 +149,20 @@ impl Inventory {
             partitions: partitions.collect::<Option<_>>()?,
         })
     }
+}
+
+/// Writes the markers that a recovery without the store has left out. They keep a later restore from ignoring this cluster's objects.
+pub(super) async fn mark_successors(store: &Store, lineage: &[Uuid]) -> io::Result<()> {
+    for pair in lineage.windows(2) {
+        let (key, markers) = (
+            successor_marker(pair[0], pair[1]),
+            store.list(&marker_directory(pair[0])).await?,
+        );
+        if markers.iter().all(|it| it.key != key) {
+            store.upload(&key).finish().await?;
+        }
+    }
+    Ok(())
 }
 
 /// Compares the store with a cluster's inventory while `is_wanted` lives. The wait doubles from `min_wait` to `max_wait`.

@@ -103,6 +103,18 @@ impl Remote {
                 config.remote_sweep_interval_ms,
             ]
             .map(|ms| Duration::from_millis(ms.into()));
+            // Only the live broker with the lowest id writes, because some stores limit the writes to one key.
+            if (image.brokers.iter()).all(|(id, broker)| broker.fenced || *id >= config.broker) {
+                let (store, lineage) = (
+                    store.clone(),
+                    Vec::from_iter(image.predecessors().chain([id])),
+                );
+                works.spawn(async move {
+                    while inventory::mark_successors(&store, &lineage).await.is_err() {
+                        clock::sleep(REPORT_INTERVAL).await;
+                    }
+                });
+            }
             works.spawn(inventory::watch(
                 store.clone(),
                 (id, image.predecessors().collect()),

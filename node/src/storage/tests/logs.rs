@@ -571,7 +571,8 @@ fn a_log_is_found_in_a_directory_of_any_name() {
         disk::rename(&data.join(FOLDER), &data.join("at-12:00/old"))
             .await
             .unwrap();
-        let found = quarantined::read_copies(&data, super::rig::names(&data).await).await;
+        let mut found = Vec::new();
+        quarantined::read_copies(&data, "at-12:00", &mut found).await;
         let found = Vec::from_iter(found.iter().map(|(_, log)| (&*log.name, log.offset)));
         assert_eq!(found, [("at-12?00/old", end - 1)]);
         disk::remove_dir_all(&data).await.unwrap();
