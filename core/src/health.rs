@@ -198,12 +198,15 @@ fn node_ids<const N: usize>(lists: [&[i32]; N]) -> Vec<String> {
         .collect()
 }
 
-/// Returns true for an operator's copy of an unknown partition, unless its bookmarks show that this history has deleted that partition.
+/// Returns true for an unknown partition of a known topic, because no topic shrinks. Also for an operator's copy of an unknown topic,
+/// unless its bookmarks show that this history has deleted that topic.
 fn may_be_of_lost_partition(image: &Image, log: &QuarantinedLog) -> bool {
     let own = crate::remote::marker_directory(image.cluster_id.unwrap_or_default());
     let is_earlier = |it: &String| it.starts_with(&own) && !image.lacks_bookmark(it);
     image.partition(log.topic_id, log.partition).is_none()
-        && (log.bookmarks.as_ref()).is_some_and(|all| all.is_empty() || !all.iter().all(is_earlier))
+        && (image.topic_by_id(log.topic_id).is_some()
+            || (log.bookmarks.as_ref())
+                .is_some_and(|all| all.is_empty() || !all.iter().all(is_earlier)))
 }
 
 /// Returns an entry of [`QUARANTINED_REPLICAS`], unless the topic was deleted, or an unclean election has kept no record.

@@ -8,6 +8,7 @@ mod node;
 mod perf;
 mod queues;
 mod records;
+mod restores;
 mod sandbox;
 mod test;
 mod tiering;

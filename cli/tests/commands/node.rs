@@ -60,7 +60,7 @@ impl Drop for Running {
 }
 
 pub(crate) struct Node {
-    _process: Running,
+    process: Running,
     pub(crate) address: String,
     pub(crate) directory: PathBuf,
 }
@@ -106,10 +106,17 @@ impl Node {
             .unwrap()
             .to_owned();
         Self {
-            _process: process,
+            process,
             address,
             directory,
         }
+    }
+
+    /// Shuts the node down cleanly.
+    pub(crate) fn stop(mut self) {
+        let pid = nix::unistd::Pid::from_raw(self.process.child.id() as i32);
+        nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGTERM).unwrap();
+        assert!(self.process.child.wait().unwrap().success());
     }
 
     /// Returns a command with `words`, which are split at spaces.

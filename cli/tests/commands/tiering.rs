@@ -8,15 +8,15 @@ use serde_json::json;
 use crate::node::{Node, column, numbers};
 
 const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=1";
-const HEALTHY: &str = r#""healthy":true"#;
+pub(crate) const HEALTHY: &str = r#""healthy":true"#;
 
-fn empty_store(test: &str) -> PathBuf {
+pub(crate) fn empty_store(test: &str) -> PathBuf {
     let store = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("store-{test}"));
     let _ = fs::remove_dir_all(&store);
     store
 }
 
-fn start(test: &str, store: &Path) -> Node {
+pub(crate) fn start(test: &str, store: &Path) -> Node {
     let settings = format!(
         "remote.log.storage.url=file://{}\nremote.log.manager.task.interval.ms=20\nflush=sync\n",
         store.display()
@@ -144,7 +144,7 @@ fn only_object(store: &Path) -> PathBuf {
     files(store).into_iter().find(is_object).unwrap()
 }
 
-fn wait_for_health(node: &Node, text: &str) {
+pub(crate) fn wait_for_health(node: &Node, text: &str) {
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
     loop {
         let output = node.command("cluster health -o json").output().unwrap();

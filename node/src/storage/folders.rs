@@ -200,6 +200,14 @@ async fn let_go(data: &Path, name: &str, topic_id: Uuid) -> io::Result<()> {
     }
 }
 
+/// Returns true if a topic's directory has segments although this node has released it, as when an operator has restored it from a backup.
+pub(super) async fn is_put_back(data: &Path, name: &str, topic_id: Uuid) -> io::Result<bool> {
+    let directory = data.join(name);
+    Ok(!disk::exists(&held(data, name, topic_id)).await?
+        && owner(&directory).await? == Owner::Topic(topic_id)
+        && !segment_files(&directory).await?.is_empty())
+}
+
 /// Returns true if [`claim`] has nothing to do but to make the directory's name durable.
 pub(super) async fn is_claimed(data: &Path, name: &str, topic_id: Uuid) -> io::Result<bool> {
     Ok(
@@ -393,7 +401,7 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
     let aside = aside(data, name, STRAY);
     rename_directory(&folder, &aside).await?;
     disk::sync_dir(data).await?;
-    tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "directory belongs to no topic; quarantined it; see docs/operations.md#quarantined-directories");
+    tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "the metadata has no replica for this directory; quarantined it; see docs/operations.md#quarantined-directories");
     Ok(())
 }
 

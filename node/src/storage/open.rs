@@ -18,8 +18,8 @@ use super::checkpoint::Checkpoints;
 use super::commit::Progress;
 use super::exhaustion::{RETRY_BACKOFF, lack};
 use super::folders::{
-    Turn, Turns, claim, is_claimed, is_own_name, is_unused, mark_unrecovered, set_aside,
-    set_stray_aside,
+    Turn, Turns, claim, is_claimed, is_own_name, is_put_back, is_unused, mark_unrecovered,
+    set_aside, set_stray_aside,
 };
 use super::journal::Unreplayed;
 use super::log_files::LogFiles;
@@ -383,10 +383,15 @@ impl Opener {
     ) {
         self.free_slot(id);
         let (data, permits) = (self.data.clone(), self.removals.clone());
+        let was_found = self.found.contains(&folder);
         let mut turn = self.turns.next(&folder);
         self.works.spawn(async move {
             turn.come().await;
             checkpoints.written(&data.join(&folder)).await;
+            // A start replays deletions that were carried out long ago. The directory is quarantined at its end.
+            if was_found && matches!(is_put_back(&data, &folder, topic_id).await, Ok(true)) {
+                return;
+            }
             let removal = Removal {
                 data,
                 directory: folder,

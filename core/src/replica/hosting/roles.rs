@@ -129,6 +129,7 @@ impl Replicas {
             }
             Some(_) => {
                 if self.leading.lead(turn, partition, placed) {
+                    partition.report_if_marker_is_lost(turn, placed);
                     self.following.remove(turn, id);
                 }
                 self.tiering.advance(turn, &mut self.table, id);

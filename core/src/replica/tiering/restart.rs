@@ -148,6 +148,35 @@ impl Partition {
             && !placed.has_restarted_empty()
     }
 
+    /// Reports a new leader with an open transaction among the uploaded records. Only decided transactions are uploaded, so its marker is
+    /// lost, and it may now end differently than its object says.
+    pub(in crate::replica) fn report_if_marker_is_lost(
+        &self,
+        turn: &mut Turn<'_>,
+        placed: &PartitionImage,
+    ) {
+        let Some((log, remote)) = self
+            .log()
+            .zip(turn.image.remote_log(self.topic_id, self.number))
+        else {
+            return;
+        };
+        let is_overruled =
+            log.last_epoch() < Some(placed.unclean_epoch) || placed.has_restarted_empty();
+        // An unclean election has accepted the loss of its own cluster's records. A recovery promises to keep what was uploaded.
+        let is_lost = |(_, first): (i64, Offset)| {
+            (remote.start()..remote.end()).contains(&first)
+                && !(is_overruled && remote.is_own(remote.find(first)))
+        };
+        if turn.can_quarantine() && log.transactions.open().any(is_lost) {
+            turn.notice(Notice::LogRolledBack {
+                partition: self.folder().into(),
+                leader_end: log.end(),
+                committed_end: log.end() + 1,
+            });
+        }
+    }
+
     /// Returns true if the log must not lead, because it does not have the remote log's last record.
     pub(in crate::replica) fn lacks_remote_records(
         &self,

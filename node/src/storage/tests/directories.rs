@@ -395,3 +395,23 @@ fn a_start_finishes_removals_and_finds_all_other_folders() {
         disk::remove_dir_all(&data).await.expect("a folder");
     });
 }
+
+#[test]
+fn a_replayed_deletion_spares_a_directory_that_was_put_back() {
+    for is_put_back in [false, true] {
+        on_disks(1, async |_, data| {
+            Owner::open(data, Arc::default()).await.store().await;
+            if is_put_back {
+                disk::remove_file(&folders::held(data, FOLDER, TOPIC))
+                    .await
+                    .unwrap();
+            }
+            let (mut logs, _) = logs_in(data);
+            logs.set_found([FOLDER.to_owned()].into());
+            assert_eq!(logs.segment(ID, removal(FOLDER)), None);
+            logs.quarantine_strays(Vec::new());
+            logs.opener.turn(Path::new(FOLDER)).come().await;
+            assert_eq!(strays(data).await.len(), usize::from(is_put_back));
+        });
+    }
+}

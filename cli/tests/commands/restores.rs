@@ -1,0 +1,66 @@
+//! What `cluster health` finds after a backup was restored.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::node::Node;
+use crate::tiering::{HEALTHY, empty_store, start, wait_for_health};
+
+fn shell(directory: &Path, script: &str) {
+    let status = Command::new("sh")
+        .args(["-ec", script])
+        .current_dir(directory)
+        .status();
+    assert!(status.unwrap().success(), "{script}");
+}
+
+/// Stops a node, runs a script beside its data directory, and starts it again.
+fn while_stopped(node: Node, script: &str) -> Node {
+    let directory = node.directory.clone();
+    node.stop();
+    shell(&directory, script);
+    Node::start_in(directory)
+}
+
+#[test]
+fn a_later_log_in_the_data_directory_fails_health_under_any_name() {
+    let node = Node::start("later-logs");
+    node.pipe("produce t", "first\n");
+    let node = while_stopped(node, "cp -a data backup");
+    node.pipe("produce t", "lost\n");
+    node.ok("topics add-partitions t 1");
+    node.pipe("produce t -p 1", "lost\n");
+    node.pipe("produce u", "lost\n");
+    let node = while_stopped(
+        node,
+        "mv data later; cp -a backup data; cp -a backup data/harmless; cd later
+         cp -a t-0 ../data/t-0; cp -a t-0 ../data/t-0-2027; cp -a t-1 ../data; cp -a u-0 ../data/u.bak",
+    );
+    // This record gets the offset and the epoch of a lost one.
+    node.pipe("produce t", "new\n");
+    for name in ["t-0/t-0@1", "t-0-2027.", "t-1.", "u.bak@1"] {
+        wait_for_health(&node, name);
+    }
+    shell(
+        &node.directory,
+        "rm -r data/t-0/t-0 data/*-stray data/u.bak",
+    );
+    wait_for_health(&node, HEALTHY);
+}
+
+#[test]
+fn a_recovery_reports_an_open_transaction_that_an_object_has_decided() {
+    let node = start("lost-marker", &empty_store("lost-marker"));
+    node.ok("topics create t -c remote.storage.enable=true -c segment.ms=1");
+    let mut producer = node.spawn("produce t --transactional-id open");
+    producer.write("open\n");
+    node.ok("consume t --isolation-level read_uncommitted --follow -n 1");
+    drop(producer);
+    let node = while_stopped(node, "cp -a data backup");
+    node.ok("transactions abort open");
+    node.wait_for("topics describe t -o json", r#""end":2,"#);
+    node.wait_for("topics describe t -o json", r#""upload_lag":0"#);
+    let binary = env!("CARGO_BIN_EXE_highwater");
+    let script = format!("rm -r data; mv backup data; '{binary}' recover server.properties >&2");
+    wait_for_health(&while_stopped(node, &script), "t-0-rolled-back@1");
+}
