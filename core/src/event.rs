@@ -58,7 +58,7 @@ pub enum Event {
     CorruptRange(LogId, CorruptRange),
     /// A quota has removed all records from this connection's latest Fetch response. It precedes the connection's next Fetch.
     FetchThrottled(crate::ids::ConnId),
-    /// Something for the health check. It replaces the last finding of its kind, and changes no other behaviour.
+    /// Something for the health check. It replaces the last finding of its kind.
     Found(Finding),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
     /// uses the stored users and ACLs from then on. A broker waits for its registration instead.
@@ -204,7 +204,7 @@ pub enum Outcome {
 /// A sign that the cluster may lack records, which only the driver can see.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Finding {
-    /// The data directory's logs are newer than the cluster's metadata.
+    /// The data directory's logs are newer than the cluster's metadata. Its configs may be outdated, so retention and compaction stop.
     NewerLogs,
     /// The nodes of another cluster that are trying to reach this one. They may be of its later history.
     ForeignNodes(Vec<BrokerId>),

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::node::Node;
-use crate::tiering::{HEALTHY, empty_store, start, wait_for_health};
+use crate::tiering::{HEALTHY, TIERED, empty_store, start, wait_for_health};
 
 fn shell(directory: &Path, script: &str) {
     let status = Command::new("sh")
@@ -20,6 +20,14 @@ fn while_stopped(node: Node, script: &str) -> Node {
     node.stop();
     shell(&directory, script);
     Node::start_in(directory)
+}
+
+fn recover_backup(node: Node) -> Node {
+    let binary = env!("CARGO_BIN_EXE_highwater");
+    while_stopped(
+        node,
+        &format!("rm -r data; mv backup data; '{binary}' recover server.properties >recovered"),
+    )
 }
 
 #[test]
@@ -60,7 +68,22 @@ fn a_recovery_reports_an_open_transaction_that_an_object_has_decided() {
     node.ok("transactions abort open");
     node.wait_for("topics describe t -o json", r#""end":2,"#);
     node.wait_for("topics describe t -o json", r#""upload_lag":0"#);
-    let binary = env!("CARGO_BIN_EXE_highwater");
-    let script = format!("rm -r data; mv backup data; '{binary}' recover server.properties >&2");
-    wait_for_health(&while_stopped(node, &script), "t-0-rolled-back@1");
+    wait_for_health(&recover_backup(node), "t-0-rolled-back@1");
+}
+
+#[test]
+fn later_objects_are_reported_only_if_they_can_be_inconsistent() {
+    let node = start("inconsistent", &empty_store("inconsistent"));
+    for topic in ["plain", "txn"] {
+        node.ok(&format!("topics create {topic} {TIERED}"));
+    }
+    let node = while_stopped(node, "cp -a data backup");
+    node.pipe("produce plain", "later\n");
+    node.pipe("produce txn --transactional-id later", "later\n");
+    for topic in ["plain", "txn"] {
+        node.wait_for(&format!("topics describe {topic} -o json"), r#""bytes":0,"#);
+    }
+    let node = recover_backup(node);
+    node.wait_for("consume plain", "later");
+    wait_for_health(&node, r#""unrecovered_replicas":["txn-0-rolled-back@1"]"#);
 }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::node::{Node, column, numbers};
 
-const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=1";
+pub(crate) const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=1";
 pub(crate) const HEALTHY: &str = r#""healthy":true"#;
 
 pub(crate) fn empty_store(test: &str) -> PathBuf {

@@ -92,7 +92,7 @@ impl RemoteLog {
     }
 
     /// Returns the cluster that wrote the segment at this index, if this cluster was recovered from it.
-    fn inherited_from(&self, at: usize) -> Option<Uuid> {
+    pub(crate) fn inherited_from(&self, at: usize) -> Option<Uuid> {
         let epoch = self.segments[at].upload.epoch;
         let former = self.inherited.iter().find(|(before, _)| epoch < *before);
         former.map(|(_, cluster_id)| *cluster_id)

@@ -1,7 +1,7 @@
 //! What is too old, or too much, goes; and what somebody asks to be deleted.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Effect, Reply, Response};
+use highwater_core::live::{Body, Effect, Event, Finding, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::live::FetchRequest;
 use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
@@ -274,4 +274,14 @@ fn a_segment_is_kept_as_long_as_its_last_record() {
         alone.fire(TimerId::Retention);
     }
     assert_eq!(bounds(&alone), (0, 3));
+}
+
+#[test]
+fn retention_stops_if_the_metadata_is_older_than_the_logs() {
+    let mut alone = Alone::with(|config| config.retention_ms = 1_000);
+    produce(&mut alone, 50, 0);
+    alone.take(Event::Found(Finding::NewerLogs));
+    alone.now.wall = Wall(10_000);
+    alone.fire(TimerId::Retention);
+    assert_eq!(bounds(&alone), (0, 1));
 }

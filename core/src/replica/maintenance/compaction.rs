@@ -69,7 +69,9 @@ impl Maintenance {
         table: &mut ReplicaTable,
     ) {
         turn.arm(TimerId::Compaction, compaction_interval(turn));
-        self.compaction.start_next(turn, table);
+        if !turn.evidence.has_newer_logs {
+            self.compaction.start_next(turn, table);
+        }
     }
 
     /// Handles the end of a compaction. `upto` is the offset that it reached, or `None` if it did not complete.

@@ -39,6 +39,8 @@ pub(super) struct Restart {
     compared_end: Offset,
     /// A leader that lacked some of them has uploaded others in their place.
     has_diverged: bool,
+    /// The inherited object that this leader continues is of a log with transactions, or that is unknown.
+    inherits_transactions: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -49,8 +51,8 @@ enum Phase {
     Comparing(Offset),
     /// The object that ends at this offset is being read, because the log has some of its records.
     Verifying(Offset),
-    /// The checkpoint to restart with is being read.
-    Reading,
+    /// The checkpoint to restart with is being read. An inherited one only shows whether there were transactions.
+    Reading { is_inherited: bool },
     /// The next attempt waits for the timer.
     Failed,
 }
@@ -108,7 +110,16 @@ impl Partition {
         if let Some(log) = self.log().filter(is_uploaded)
             && self.leading().is_none()
         {
-            if turn.can_quarantine() && self.is_rolled_back_leader(turn, log) {
+            // Objects may end within a transaction, and compaction may have removed values for later ones that were not uploaded.
+            let is_compacted = self.settings.compaction.is_some();
+            let may_be_inconsistent = self.continues_inherited(turn, start)
+                && (is_compacted
+                    || log.transactions.are_any()
+                    || progress.is_some_and(|it| it.inherits_transactions));
+            let is_rolled_back = may_be_inconsistent
+                || turn.can_quarantine() && self.is_rolled_back_leader(turn, log);
+            let has_old_values = is_rolled_back && is_compacted && log.start() < log.end();
+            if is_rolled_back {
                 turn.notice(Notice::LogRolledBack {
                     partition: self.folder().into(),
                     leader_end: log.end(),
@@ -121,9 +132,26 @@ impl Partition {
                 to: start,
             });
             self.tier.iter_mut().for_each(|tier| tier.unreadable = None);
-            let has_last_copy = progress.is_some_and(|progress| progress.has_last_copy);
+            let has_last_copy =
+                has_old_values || progress.is_some_and(|progress| progress.has_last_copy);
             LogFiles::new(self).restart(turn, checkpoint, has_last_copy);
         }
+    }
+
+    /// Returns true for an elected leader whose log lacks records of the cluster that this one was recovered from, and restarts after them.
+    fn continues_inherited(&self, turn: &Turn<'_>, start: Offset) -> bool {
+        let (image, topic, number) = (turn.image, self.topic_id, self.number);
+        let is_inherited = image.remote_log(topic, number).is_some_and(|remote| {
+            let last = remote.find(start - 1);
+            last < remote.segments().len()
+                && !remote.is_restored(last)
+                && remote.inherited_from(last).is_some()
+        });
+        is_inherited
+            && turn.can_quarantine()
+            && image
+                .partition(topic, number)
+                .is_some_and(|placed| placed.leader == Some(turn.me()))
     }
 
     /// Returns true if this replica was elected as complete, although its log ends before the remote log. An unclean election, a recovery
@@ -253,6 +281,8 @@ impl Tiering {
     ) {
         let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
+        let is_inherited = (start.or(partition.remote_end()))
+            .is_some_and(|start| partition.continues_inherited(turn, start));
         let verifies = turn.can_quarantine();
         mutant!(DroppedObjectsUnchecked => verifies = false);
         let comparison = partition.next_comparison(image).filter(|_| verifies);
@@ -282,12 +312,13 @@ impl Tiering {
             return turn.push(Effect::Remote(RemoteId::Start(id, start), read));
         }
         // Another cluster's producer ids and epochs may be ahead of this one's coordinators, and would fence their producers.
-        let last = Some(remote.find(start - 1))
-            .filter(|last| *last < remote.segments().len() && remote.is_own(*last));
+        let last = Some(remote.find(start - 1)).filter(|last| {
+            *last < remote.segments().len() && (remote.is_own(*last) || is_inherited)
+        });
         mutant!(RemoteProducersNotLoaded => last = None);
         match last.and_then(|last| image.remote_object(topic_id, number, last)) {
             Some(object) => {
-                tier.restart.phase = Phase::Reading;
+                tier.restart.phase = Phase::Reading { is_inherited };
                 turn.push(Effect::Remote(
                     RemoteId::Start(id, start),
                     RemoteOp::ReadCheckpoint(object),
@@ -327,7 +358,7 @@ impl Tiering {
                 restart.checked_end = end;
                 restart.has_last_copy |= is_lost && partition.start() < end;
             }
-            (Phase::Idle | Phase::Reading | Phase::Failed, _) => return false,
+            (Phase::Idle | Phase::Reading { .. } | Phase::Failed, _) => return false,
         }
         (partition.tier.iter_mut()).for_each(|tier| tier.restart = restart);
         if let Some(error) = failure {
@@ -356,7 +387,15 @@ impl Tiering {
         {
             return self.on_dropped_object(turn, table, (id, start), result);
         }
+        let is_inherited =
+            tier.is_some_and(|tier| tier.restart.phase == Phase::Reading { is_inherited: true });
+        let mut inherits_transactions = false;
         let checkpoint = match result {
+            Ok(RemoteDone::Checkpoint(bytes)) if is_inherited => {
+                inherits_transactions =
+                    Checkpoint::decode(bytes).is_some_and(|it| it.transactions.are_any());
+                Some(recovery::beginning_at(start))
+            }
             Ok(RemoteDone::Checkpoint(bytes))
                 if let Some(later) = Recovered::from_checkpoint(bytes.clone())
                     && later.start >= start =>
@@ -365,25 +404,29 @@ impl Tiering {
             }
             failed => {
                 let error = failed.err().unwrap_or_else(unexpected);
+                inherits_transactions = is_inherited;
                 // A follower waits, because it may only have the wrong store, and the next upload replaces a lost object. An elected
                 // leader goes on, and its producers then count as unknown, as after retention.
                 let is_follower = table.get(id).and_then(Partition::following).is_some();
                 let is_lost =
                     matches!(error.cause, Cause::Missing | Cause::Corrupt) && !is_follower;
                 self.on_remote_failure(turn, table, "read", Some(id), error);
-                is_lost.then(|| recovery::beginning_at(start))
+                // A recovered partition does not wait for the store only to find out whether it has had transactions.
+                (is_lost || is_inherited).then(|| recovery::beginning_at(start))
             }
         };
         let tier = table
             .get_mut(id)
             .and_then(|partition| partition.tier.as_mut());
-        let Some(tier) = tier.filter(|tier| tier.restart.phase == Phase::Reading) else {
+        let Some(tier) = tier.filter(|tier| matches!(tier.restart.phase, Phase::Reading { .. }))
+        else {
             return false;
         };
         let Some(checkpoint) = checkpoint else {
             tier.restart.phase = Phase::Failed;
             return false;
         };
+        tier.restart.inherits_transactions = inherits_transactions;
         table.partition_mut(id).restart(turn, start, checkpoint);
         true
     }

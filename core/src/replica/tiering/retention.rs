@@ -61,7 +61,9 @@ impl Partition {
         if has_lost_object || is_too_old && log.end() <= self.safe().min(self.stable()) {
             self.log_mut().expect("it leads").seal();
         }
-        if let Some(start) = self.retained_start(remote, now) {
+        if !turn.evidence.has_newer_logs
+            && let Some(start) = self.retained_start(remote, now)
+        {
             self.request_remote_start(start);
         }
     }
