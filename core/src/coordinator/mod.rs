@@ -30,6 +30,7 @@ pub use groups::Groups;
 pub(crate) use join::{GroupLimits, Join};
 pub use member::Member;
 pub(crate) use modern::Members;
+pub(crate) use modern::must_rejoin;
 pub use offsets::Committed;
 pub(crate) use offsets::Committer;
 pub use pending::Pending;

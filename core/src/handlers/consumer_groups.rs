@@ -6,7 +6,8 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::coordinator::{
-    ConsumerGroup, Context, Coordinators, Heartbeat, heartbeat_refused, reply_committed,
+    ConsumerGroup, Context, Coordinators, Heartbeat, heartbeat_refused, must_rejoin,
+    reply_committed,
 };
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
@@ -81,16 +82,16 @@ fn validate(
     let needs_id = version >= 1 || !is_join;
     let has_subscription =
         request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some();
-    let owns_nothing = request.topic_partitions.as_ref().is_some_and(Vec::is_empty);
-    let owned = request
+    let owned: usize = request
         .topic_partitions
         .iter()
         .flatten()
-        .map(|topic| topic.partitions.len());
+        .map(|topic| topic.partitions.len())
+        .sum();
     let subscribed = request.subscribed_topic_names.as_ref().map_or(0, Vec::len);
     let faults = [
         (
-            subscribed.max(owned.sum()) > MAX_LISTED,
+            subscribed.max(owned) > MAX_LISTED,
             "the request lists too many topics or partitions",
         ),
         (
@@ -111,21 +112,15 @@ fn validate(
             request.member_epoch == -2 && request.instance_id.is_none(),
             "MemberEpoch -2 needs an InstanceId",
         ),
-        (
-            is_join && request.rebalance_timeout_ms == -1,
-            "a join needs RebalanceTimeoutMs",
-        ),
-        (
-            is_join && !owns_nothing,
-            "a join needs an empty list of TopicPartitions",
-        ),
-        (
-            is_join && !has_subscription,
-            "a join needs SubscribedTopicNames or SubscribedTopicRegex",
-        ),
     ];
     if let Some((_, why)) = faults.into_iter().find(|(is_fault, _)| *is_fault) {
         return Err(Reject::new(ErrorCode::InvalidRequest, why));
+    }
+    // librdkafka resets its epoch when it leaves. If it applies an assignment after that, its next heartbeat has epoch 0, but only the
+    // fields that have changed. Admitting it would lose its instance id, rack and assignor, and INVALID_REQUEST would end it.
+    if is_join && (request.rebalance_timeout_ms == -1 || !has_subscription || owned > 0) {
+        let why = "a join needs RebalanceTimeoutMs and a subscription, and must own no partition";
+        return Err(must_rejoin(why));
     }
     let names = || settings.assignors.iter().map(|assignor| assignor.name());
     match &request.server_assignor {

@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use crate::coordinator::{
-    Context, Coordinators, ShareGroup, reply_committed, share_heartbeat_refused,
+    Context, Coordinators, ShareGroup, must_rejoin, reply_committed, share_heartbeat_refused,
 };
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
@@ -78,6 +78,10 @@ pub(crate) fn share_group_heartbeat(
 fn validate(image: &Image, request: &ShareGroupHeartbeatRequest) -> Result<(), Reject> {
     check_group(image, &request.group_id)?;
     check_member(&request.member_id)?;
+    // librdkafka can send such a join, as it can to a consumer group.
+    if request.member_epoch == 0 && request.subscribed_topic_names.is_none() {
+        return Err(must_rejoin("a join needs SubscribedTopicNames"));
+    }
     let topics = request.subscribed_topic_names.as_ref().map_or(0, Vec::len);
     let faults = [
         (request.member_epoch < -1, "MemberEpoch is invalid"),

@@ -299,3 +299,18 @@ fn fail_over(alone: &mut Alone) {
         alone.elect(topic, 1);
     }
 }
+
+#[test]
+fn a_partial_join_and_a_member_without_a_group_must_join_again() {
+    let alone = &mut node_with(&[]);
+    for member_epoch in [0, 1] {
+        let request = ShareGroupHeartbeatRequest {
+            group_id: GROUP,
+            member_id: "a".into(),
+            member_epoch,
+            ..Default::default()
+        };
+        let response = call!(alone, ShareGroupHeartbeat, 1, request);
+        assert_eq!(code(response.error_code), ErrorCode::UnknownMemberId);
+    }
+}

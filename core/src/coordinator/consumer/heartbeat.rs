@@ -6,7 +6,7 @@ use super::edit::Edit;
 use super::group::{Assignment, ConsumerGroup, MemberState, Partitions, Subscription};
 use super::records::Change;
 use super::settings::Context;
-use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH};
+use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH, check_group_exists};
 use crate::coordinator::{Effects, Groups};
 use crate::error::{ErrorCode, Reject};
 use crate::mutant;
@@ -61,6 +61,7 @@ impl Groups {
         let (context, request) = (heartbeat.context, heartbeat.request);
         let name = &request.group_id;
         let is_known = self.consumer_groups.contains_key(name);
+        check_group_exists(is_known, request.member_epoch)?;
         let is_of_another_type =
             self.share_groups.contains_key(name) || self.streams_groups.contains_key(name);
         if !is_known && request.member_epoch != 0 || is_of_another_type {
@@ -134,6 +135,8 @@ impl Heartbeat<'_> {
                     .flat_map(|topic| topic.partitions.iter().map(|&one| (topic.topic_id, one))),
             )
         });
+        // A member that joins owns nothing, whether it says so or not.
+        let owned = owned.or_else(|| (request.member_epoch == 0).then(Partitions::default));
         if request.member_epoch == 0 {
             self.admit(edit)?;
         } else {

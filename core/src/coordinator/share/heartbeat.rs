@@ -6,6 +6,7 @@ use core::time::Duration;
 
 use super::records::Change;
 use super::{ShareGroup, ShareMember, Told};
+use crate::coordinator::modern::check_group_exists;
 use crate::coordinator::{Context, Effects, Groups};
 use crate::error::{ErrorCode, Reject};
 use crate::ids::LogId;
@@ -41,6 +42,7 @@ impl Groups {
         fx: &mut Effects,
     ) -> Result<ShareGroupHeartbeatResponse, Reject> {
         let (name, id) = (request.group_id.detach(), request.member_id.detach());
+        check_group_exists(self.share_groups.contains_key(&name), request.member_epoch)?;
         let new_group = ShareGroup::default();
         let group = match self.share_group(&name) {
             Err(_) if request.member_epoch == 0 && !self.is_other_than_share_group(&name) => {

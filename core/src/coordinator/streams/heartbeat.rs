@@ -12,7 +12,7 @@ use super::records::{Change, tasks};
 use super::response::{Step, streams_heartbeat_refused};
 use super::settings::GroupSettings;
 use super::topology::Topology;
-use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH};
+use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH, check_group_exists};
 use crate::coordinator::{Context, Effects, Groups};
 use crate::error::{ErrorCode, Reject};
 use crate::image::Image;
@@ -63,6 +63,7 @@ impl Groups {
         let (context, request) = (heartbeat.context, heartbeat.request);
         let name = &request.group_id;
         let is_known = self.streams_groups.contains_key(name);
+        check_group_exists(is_known, request.member_epoch)?;
         if !is_known && request.member_epoch != 0 {
             return Err(self.no_streams_group(name));
         }

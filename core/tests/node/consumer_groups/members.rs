@@ -261,18 +261,18 @@ fn an_invalid_heartbeat_creates_no_group() {
         ),
         (
             |request| request.rebalance_timeout_ms = -1,
-            ErrorCode::InvalidRequest,
-        ),
-        (
-            |request| request.topic_partitions = None,
-            ErrorCode::InvalidRequest,
+            ErrorCode::UnknownMemberId,
         ),
         (
             |request| request.subscribed_topic_names = None,
-            ErrorCode::InvalidRequest,
+            ErrorCode::UnknownMemberId,
         ),
         (
             |request| request.member_epoch = 1,
+            ErrorCode::UnknownMemberId,
+        ),
+        (
+            |request| request.member_epoch = -1,
             ErrorCode::GroupIdNotFound,
         ),
         (
@@ -287,6 +287,19 @@ fn an_invalid_heartbeat_creates_no_group() {
     for (change, expected) in cases {
         assert_eq!(Member::new("a").with(change).error(alone), expected);
         assert_eq!(code(describe(alone).error_code), ErrorCode::GroupIdNotFound);
+    }
+}
+
+#[test]
+fn a_join_may_omit_its_partitions_but_not_claim_any() {
+    let alone = &mut coordinator();
+    let mut a = Member::new("a");
+    // The second join changes nothing, and must get the assignment all the same.
+    for _ in 0..2 {
+        a.request.topic_partitions = None;
+        assert_eq!(a.beat(alone), [0, 1, 2, 3]);
+        a.request.member_epoch = 0;
+        assert_eq!(a.error(alone), ErrorCode::UnknownMemberId);
     }
 }
 

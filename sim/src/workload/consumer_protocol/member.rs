@@ -83,7 +83,9 @@ impl Member<'_> {
                 request.subscribed_topic_names = Some(vec![self.process.client.topic.name.clone()]);
             }
         }
-        if self.reported.as_ref() != Some(&self.owned) {
+        // A join need not say that it owns nothing. Those of members with a pattern do not.
+        let omits_owned = me.generation == 0 && self.uses_regex;
+        if self.reported.as_ref() != Some(&self.owned) && !omits_owned {
             let topic = TopicPartitions {
                 topic_id: self.process.client.topic_id(),
                 partitions: self.owned.iter().copied().collect(),
@@ -143,8 +145,7 @@ impl Member<'_> {
                 Some(
                     ErrorCode::UnknownMemberId
                     | ErrorCode::FencedMemberEpoch
-                    | ErrorCode::FencedInstanceId
-                    | ErrorCode::GroupIdNotFound,
+                    | ErrorCode::FencedInstanceId,
                 ),
                 _,
             )) => {
