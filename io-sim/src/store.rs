@@ -81,6 +81,9 @@ pub(crate) struct Bucket {
     uploads: BTreeMap<String, (NodeId, Bytes)>,
     /// The first key that was uploaded with two different contents.
     overwritten: Option<String>,
+    /// When each key was last uploaded.
+    uploaded_at: BTreeMap<String, Duration>,
+    contended: BTreeSet<String>,
     /// The nodes that get a store of their own when they next open one.
     private: BTreeSet<NodeId>,
     expiring_suffix: Option<&'static str>,
@@ -174,6 +177,12 @@ pub fn overwritten() -> Option<String> {
     with_bucket(|bucket| bucket.overwritten.clone())
 }
 
+/// Returns the keys that two nodes have uploaded, or one node twice within a second. Unstable.
+#[doc(hidden)]
+pub fn contended() -> BTreeSet<String> {
+    with_bucket(|bucket| bucket.contended.clone())
+}
+
 /// Returns true if a request has yet to take effect.
 pub fn has_pending_changes() -> bool {
     with_bucket(|bucket| !bucket.pending.is_empty())
@@ -235,6 +244,16 @@ impl Store {
         Ok(Self {
             prefix: prefix.unwrap_or_default(),
         })
+    }
+
+    /// As [`Store::open`], because this store has no TLS. Unstable.
+    #[doc(hidden)]
+    pub fn open_with_tls(
+        location: &Location,
+        _is_required: bool,
+        _tls: &dyn Fn() -> Option<Box<dyn std::any::Any>>,
+    ) -> io::Result<Self> {
+        Self::open(location)
     }
 
     /// Returns the number of requests so far, of all nodes.
@@ -330,10 +349,17 @@ impl Upload {
     pub async fn finish(&mut self) -> io::Result<()> {
         let (key, content) = (self.key.clone(), Bytes::from(mem::take(&mut self.buffer)));
         let node = madsim::plugin::node();
+        let now = clock::mono();
         let expires = with_bucket(|bucket| {
             let first = bucket.uploads.entry(key.clone());
             if first.or_insert_with(|| (node, content.clone())).1 != content {
                 bucket.overwritten.get_or_insert_with(|| key.clone());
+            }
+            let before = bucket.uploaded_at.insert(key.clone(), now);
+            if bucket.uploads[&key].0 != node
+                || before.is_some_and(|at| now < at + Duration::from_secs(1))
+            {
+                bucket.contended.insert(key.clone());
             }
             let expires = (bucket.expiring_suffix).is_some_and(|suffix| key.ends_with(suffix));
             bucket.expired.extend(expires.then(|| key.clone()));

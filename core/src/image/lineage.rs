@@ -140,7 +140,7 @@ impl Image {
     /// Returns a text that names the present point of this cluster's history, for [`Self::lacks_bookmark`]. Unstable.
     #[doc(hidden)]
     pub fn bookmark(&self) -> Option<String> {
-        Some(Marker::History(self.position()?).key(self.cluster_id?))
+        Some(Marker::History(self.position()?, None).key(self.cluster_id?))
     }
 
     /// Returns true if a [`Self::bookmark`] is of this cluster, but not of this image's history. Unstable.
@@ -149,24 +149,33 @@ impl Image {
         let is_own =
             (self.cluster_id).is_some_and(|id| bookmark.starts_with(&Marker::directory(id)));
         is_own
-            && matches!(Marker::parse(bookmark), Some(Marker::History(at)) if !self.descends_from(at))
+            && matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if !self.descends_from(at))
     }
 
     /// Returns the history markers among these keys, unless they and this image can all belong to one history. Unstable.
     #[doc(hidden)]
     pub fn fork_among<'a>(&self, keys: impl Iterator<Item = &'a str>) -> Option<Fork> {
         let markers = keys.filter_map(|key| match Marker::parse(key)? {
-            Marker::History(at) => Some((at, key)),
+            Marker::History(at, writer) => Some((at, writer.is_some(), key)),
             _ => None,
         });
-        let (own, others): (Vec<_>, Vec<_>) = markers.partition(|(at, _)| self.descends_from(*at));
-        // A history deletes its earlier markers, but may have stopped just before. Two histories never continue one controller's run.
-        let latest = own.iter().max_by_key(|(at, _)| at.index);
-        let runs = BTreeSet::from_iter(others.iter().chain(latest).map(|(at, _)| at.boot));
-        let names =
-            |markers: &[(Position, &str)]| markers.iter().map(|(_, key)| key.to_string()).collect();
-        let has_passed_other = others.iter().any(|(at, _)| at.index <= self.index);
-        (runs.len() > 1 || has_passed_other).then(|| Fork {
+        let (own, others): (Vec<_>, Vec<_>) = markers.partition(|(at, ..)| self.descends_from(*at));
+        // A history deletes its earlier markers of each form, but may have stopped just before. Two histories never continue one
+        // controller's run.
+        let has_several_runs = [false, true].into_iter().any(|has_writer| {
+            let is_of_form = |marker: &&(Position, bool, &str)| marker.1 == has_writer;
+            let latest = own
+                .iter()
+                .filter(is_of_form)
+                .max_by_key(|(at, ..)| at.index);
+            let markers = others.iter().filter(is_of_form).chain(latest);
+            BTreeSet::from_iter(markers.map(|(at, ..)| at.boot)).len() > 1
+        });
+        let names = |markers: &[(Position, bool, &str)]| {
+            markers.iter().map(|(.., key)| key.to_string()).collect()
+        };
+        let has_passed_other = others.iter().any(|(at, ..)| at.index <= self.index);
+        (has_several_runs || has_passed_other).then(|| Fork {
             own_markers: names(&own),
             other_markers: names(&others),
         })
@@ -381,7 +390,7 @@ mod tests {
             let keys = Vec::from_iter(
                 markers
                     .iter()
-                    .map(|at| Marker::History(*at).key(Uuid([1; 16]))),
+                    .map(|at| Marker::History(*at, None).key(Uuid([1; 16]))),
             );
             image.fork_among(keys.iter().map(String::as_str)).is_some()
         };

@@ -6,11 +6,11 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::ObjectName;
-use crate::ids::{MetaIndex, Offset};
+use crate::ids::{BrokerId, MetaIndex, Offset};
 use crate::wire::Uuid;
 
 /// A point in a history of commands.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Position {
     pub(crate) index: MetaIndex,
     pub(crate) boot: u64,
@@ -23,7 +23,10 @@ pub(crate) enum Marker {
     /// Identifies the store.
     Store(Uuid),
     /// A broker has used the directory with metadata at this point of its history.
-    History(Position),
+    ///
+    /// The broker's id gives each key one writer. Release 0.3.0 reads only the form without an id, so one broker writes that too.
+    /// Each form is pruned by itself, so the latest markers of the two may be from different runs of one history.
+    History(Position, Option<BrokerId>),
     /// The cluster with this id reads objects from the directory.
     Reader(Uuid),
     /// `highwater recover` has replaced the cluster by the one with this id.
@@ -38,7 +41,13 @@ impl Marker {
     pub(crate) fn key(self, cluster_id: Uuid) -> String {
         let name = match self {
             Self::Store(id) => format!("store.{id}"),
-            Self::History(at) => format!("history.{}.{:x}.{}", at.index.0, at.boot, at.sequence),
+            Self::History(at, writer) => {
+                let suffix = writer.map(|id| format!(".{id}")).unwrap_or_default();
+                format!(
+                    "history.{}.{:x}.{}{suffix}",
+                    at.index.0, at.boot, at.sequence
+                )
+            }
             Self::Reader(id) => format!("reader.{id}"),
             Self::Successor(id) => format!("successor.{id}"),
         };
@@ -53,11 +62,14 @@ impl Marker {
             "store" => Self::Store(Uuid::parse(parts.next()?)?),
             "reader" => Self::Reader(Uuid::parse(parts.next()?)?),
             "successor" => Self::Successor(Uuid::parse(parts.next()?)?),
-            "history" => Self::History(Position {
-                index: MetaIndex(parts.next()?.parse().ok()?),
-                boot: u64::from_str_radix(parts.next()?, 16).ok()?,
-                sequence: parts.next()?.parse().ok()?,
-            }),
+            "history" => Self::History(
+                Position {
+                    index: MetaIndex(parts.next()?.parse().ok()?),
+                    boot: u64::from_str_radix(parts.next()?, 16).ok()?,
+                    sequence: parts.next()?.parse().ok()?,
+                },
+                parts.next().and_then(|id| id.parse().ok()).map(BrokerId),
+            ),
             _ => return None,
         };
         (marker.key(Uuid::parse(cluster_id)?) == key).then_some(marker)
@@ -152,7 +164,13 @@ mod tests {
 
     #[test]
     fn only_highwaters_own_markers_are_recognised() {
-        for name in ["store.ID", "reader.ID", "successor.ID", "history.17.ff.3"] {
+        for name in [
+            "store.ID",
+            "reader.ID",
+            "successor.ID",
+            "history.17.ff.3",
+            "history.17.ff.3.2",
+        ] {
             let key = format!("ID/markers/{name}").replace("ID", ID);
             assert!(Marker::parse(&key).is_some(), "{key}");
             assert_eq!(Marker::parse(&(key + ".bak")), None);

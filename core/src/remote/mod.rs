@@ -54,7 +54,7 @@ pub enum RemoteId {
     Survey,
     /// The deletion of superseded markers.
     Prune,
-    /// The creation of the marker that keeps another cluster from deleting its objects.
+    /// The search for, or the creation of, the marker that keeps another cluster from deleting its objects.
     Pin(Uuid),
 }
 
@@ -165,6 +165,8 @@ pub enum Cause {
     Local,
     /// The metadata does not allow the upload.
     Metadata,
+    /// The object is in an archive tier, and must be restored before it can be read.
+    Archived,
 }
 
 impl Cause {
@@ -178,6 +180,7 @@ impl Cause {
             Self::Corrupt => "corrupt",
             Self::Local => "local",
             Self::Metadata => "metadata",
+            Self::Archived => "archived",
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod cache;
 mod inventory;
+mod markers;
 mod read;
 mod upload;
 
@@ -24,6 +25,7 @@ use crate::runtime::Pool;
 use crate::runtime::Sender;
 use crate::storage::Storage;
 use crate::telemetry::events::{self, NodeEvent};
+use markers::MarkerWriter;
 use read::Reader;
 use upload::UploadSource;
 
@@ -46,6 +48,7 @@ pub(crate) enum Event {
 pub(crate) struct Remote {
     connection: Option<(Store, Arc<Reader>, Pool)>,
     chunk_bytes: u32,
+    markers: Arc<MarkerWriter>,
     events: Sender<Event>,
     reported: BTreeMap<(&'static str, Cause), Duration>,
     /// Replacing it ends [`inventory::watch`].
@@ -69,6 +72,7 @@ impl Remote {
         Self {
             connection: store.map(connect),
             chunk_bytes: settings.chunk_bytes,
+            markers: Arc::default(),
             events,
             reported: BTreeMap::new(),
             inventory_watch: Arc::default(),
@@ -173,8 +177,9 @@ impl Remote {
 
     /// Creates an empty object, and then lists its directory. One [`Event`] follows.
     pub(crate) fn create_marker(&self, id: RemoteId, key: String) {
+        let markers = Arc::clone(&self.markers);
         self.spawn(id, move |store, _| async move {
-            let created = store.upload(&key).finish().await;
+            let created = markers.write(&store, &key).await;
             created.map_err(|error| convert(&error))?;
             list(&store, id, key.trim_end_matches(|c| c != '/')).await
         });
@@ -240,6 +245,7 @@ fn convert(error: &io::Error) -> RemoteError {
         ErrorKind::NotFound => Cause::Missing,
         ErrorKind::PermissionDenied => Cause::Denied,
         ErrorKind::StorageFull => Cause::Full,
+        ErrorKind::ResourceBusy => Cause::Archived,
         ErrorKind::UnexpectedEof => Cause::Corrupt,
         _ => Cause::Unavailable,
     };

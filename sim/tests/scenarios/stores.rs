@@ -357,3 +357,26 @@ fn a_replica_that_moves_away_quarantines_the_last_copy_of_an_object() {
         until(async || fault::files(cluster.machine(holder)).iter().any(is_kept)).await;
     });
 }
+
+#[test]
+fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
+    simulation().run(async |cluster| {
+        create(&cluster, &[]).await;
+        for fail_per_million in [0, 500_000, 0] {
+            store::set_knobs(store::StoreKnobs {
+                fail_per_million,
+                ..Default::default()
+            });
+            produce(&cluster, 5).await;
+            sleep(10 * SECOND).await;
+        }
+        assert_eq!(Vec::from_iter(store::contended()), [""; 0]);
+        // Release 0.3.0 reads only the first.
+        let markers = store::objects().into_keys();
+        let markers = Vec::from_iter(markers.filter(|key| key.contains("/markers/history.")));
+        let [plain, with_id] = &markers[..] else {
+            panic!("{markers:?}")
+        };
+        assert_eq!(with_id.rsplit_once('.').unwrap().0, plain);
+    });
+}

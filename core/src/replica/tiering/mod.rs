@@ -6,6 +6,7 @@
 
 mod commit;
 mod failed_read;
+mod pins;
 mod restart;
 mod retention;
 mod rules;
@@ -344,7 +345,8 @@ impl Tiering {
     pub(super) fn maybe_retry(&mut self, turn: &mut Turn<'_>, cause: Cause) -> bool {
         let may_be_wrong =
             turn.image.store_id().is_some() && !self.check.is_cluster_store(turn.image);
-        let is_retried = turn.config.has_remote_storage && (is_outage(cause) || may_be_wrong);
+        let is_retried = turn.config.has_remote_storage
+            && (is_outage(cause) || cause == Cause::Archived || may_be_wrong);
         if is_retried {
             self.schedule_retry(turn);
         }

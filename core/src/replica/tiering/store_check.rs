@@ -8,16 +8,17 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use super::pins::Pins;
 use super::{Tiering, UploadState, unexpected};
 use crate::config::Config;
 use crate::effect::Effect;
-use crate::ids::{LogId, Offset};
+use crate::ids::{BrokerId, LogId, Offset};
 use crate::image::Image;
 use crate::mutant;
 use crate::note::Notice;
 use crate::probe;
 use crate::remote::{
-    Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory, successor_in,
+    Marker, Position, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory, successor_in,
 };
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -40,8 +41,10 @@ pub(super) struct StoreCheck {
     running: Option<Waiting>,
     /// The next check waits for the timer.
     is_backing_off: bool,
-    /// This broker's history marker, if the last listing had it.
-    own_marker: Option<String>,
+    /// The latest positions of this history in the last listing: of a marker without a broker's id, and of one with an id.
+    marked: [Option<Position>; 2],
+    /// The marker that the running check writes after the one without a broker's id.
+    next_marker: Option<String>,
     /// The store's ids in the last listing, in order. Brokers that find none at the same time each create one.
     store_ids: Vec<Uuid>,
     /// The store has a topic's directory of this cluster.
@@ -58,8 +61,7 @@ pub(super) struct StoreCheck {
     pub(super) with_other_objects: BTreeSet<Option<LogId>>,
     /// The last operation found the store unreachable, full or forbidden.
     pub(super) is_failing: bool,
-    /// The clusters in whose directories this process has written, or is writing, a [`Marker::Reader`].
-    pinned: BTreeSet<Uuid>,
+    pub(super) pins: Pins,
 }
 
 /// Returns true if the driver can handle markers. Metadata of an earlier feature level only reads them: any is another history's.
@@ -174,13 +176,13 @@ impl Tiering {
         };
         check.is_requested = false;
         check.running = Some(core::mem::take(&mut check.waiting));
-        let key = (turn.image.position()).map(|position| Marker::History(position).key(cluster_id));
-        let before = core::mem::replace(&mut check.own_marker, key.clone());
-        turn.push(match key {
-            Some(key) if Some(&key) != before.as_ref() => {
-                Effect::CreateMarker(RemoteId::Check, key)
-            }
-            _ => Effect::Remote(
+        let mut keys =
+            (check.missing_markers(turn.image, turn.me())).map(|marker| marker.key(cluster_id));
+        let first = keys.next();
+        check.next_marker = keys.next();
+        turn.push(match first {
+            Some(key) => Effect::CreateMarker(RemoteId::Check, key),
+            None => Effect::Remote(
                 RemoteId::Check,
                 RemoteOp::List(Marker::directory(cluster_id)),
             ),
@@ -195,12 +197,15 @@ impl Tiering {
         result: RemoteResult,
     ) {
         let (image, check) = (turn.image, &mut self.check);
+        // The first write may have collided with that of a 0.3.0 broker, so only the second counts. The next check repeats the first.
+        if let Some(key) = check.next_marker.take() {
+            return turn.push(Effect::CreateMarker(RemoteId::Check, key));
+        }
         let Ok(RemoteDone::Listed(keys)) = result else {
             return self.fail_store_check(turn, table, result);
         };
         let cluster_id = image.cluster_id.unwrap_or_default();
         check.is_failing = false;
-        check.own_marker.take_if(|own| !keys.contains(own));
         let (had_others, was_behind) = (check.has_others(), check.may_be_behind());
         let superseded = check.read_markers(image, keys);
         if !is_checked(turn) {
@@ -258,7 +263,7 @@ impl Tiering {
         result: RemoteResult,
     ) {
         probe!(StoreCheckFailed);
-        self.check.own_marker = None;
+        self.check.marked = [None; 2];
         self.postpone_checked_work();
         let error = result.err().unwrap_or_else(unexpected);
         self.on_remote_failure(turn, table, "check", None, error);
@@ -325,63 +330,12 @@ impl Tiering {
             self.start_work(turn, table);
         }
     }
-
-    /// Keeps the clusters whose objects a partition reads from deleting them.
-    pub(super) fn pin_sources(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable, id: LogId) {
-        let (image, partition) = (turn.image, table.partition(id));
-        let Some(reader) = image.cluster_id.filter(|_| turn.options.writes_markers) else {
-            return;
-        };
-        for source in image.remote_sources(partition.topic_id, partition.number) {
-            if self.check.pinned.insert(source) {
-                let key = Marker::Reader(reader).key(source);
-                turn.push(Effect::CreateMarker(RemoteId::Pin(source), key));
-            }
-        }
-    }
-
-    /// Removes this cluster's markers from the directories that it no longer reads, and renews the others.
-    pub(super) fn renew_pins(&mut self, turn: &mut Turn<'_>) {
-        let (image, pinned) = (turn.image, &mut self.check.pinned);
-        let Some(reader) = image.cluster_id.filter(|_| !pinned.is_empty()) else {
-            return;
-        };
-        let partitions = (image.topics.values()).flat_map(|topic| {
-            (0..)
-                .zip(&topic.partitions)
-                .map(|(number, _)| (topic.id, number))
-        });
-        let used = BTreeSet::from_iter(
-            partitions.flat_map(|(topic, number)| image.remote_sources(topic, number)),
-        );
-        pinned.retain(|source| {
-            let key = Marker::Reader(reader).key(*source);
-            turn.push(match used.contains(source) {
-                true => Effect::CreateMarker(RemoteId::Pin(*source), key),
-                false => Effect::Remote(RemoteId::Prune, RemoteOp::Delete(Vec::from([key]))),
-            });
-            used.contains(source)
-        });
-    }
-
-    /// Handles the result of [`Self::pin_sources`]. The timer repeats one that has failed.
-    pub(in crate::replica) fn on_pinned(
-        &mut self,
-        turn: &mut Turn<'_>,
-        source: Uuid,
-        result: RemoteResult,
-    ) {
-        if let Err(error) = result {
-            self.check.pinned.remove(&source);
-            super::report_failure(turn, "pin", String::new(), error);
-        }
-    }
 }
 
 fn is_history(key: &str) -> bool {
     matches!(
         Marker::parse(key),
-        Some(Marker::History(_) | Marker::Successor(_))
+        Some(Marker::History(..) | Marker::Successor(_))
     )
 }
 
@@ -394,21 +348,40 @@ fn store_ids(keys: &[String]) -> Vec<Uuid> {
 }
 
 impl StoreCheck {
-    /// Processes a listing of the markers. Returns those of this history that precede the latest one.
+    /// Returns the markers that this broker must write for the image's position.
+    ///
+    /// Google Cloud Storage and R2 allow one write per second to a key. Brokers at one position have the same image, so they agree
+    /// which of them writes the marker without an id.
+    fn missing_markers(&self, image: &Image, me: BrokerId) -> impl Iterator<Item = Marker> + use<> {
+        let mut brokers = (image.alive().map(|(id, _)| id)).chain(image.brokers.keys().copied());
+        let forms = [
+            (brokers.next() == Some(me), None),
+            (!image.brokers.keys().eq([&me]), Some(me)),
+        ];
+        let position = image.position();
+        (forms.into_iter().zip(self.marked))
+            .filter(move |((is_writer, _), marked)| *is_writer && *marked != position)
+            .filter_map(move |((_, writer), _)| Some(Marker::History(position?, writer)))
+    }
+
+    /// Processes a listing of the markers. Returns those of this history that precede the latest one of their form.
     fn read_markers(&mut self, image: &Image, keys: Vec<String>) -> Vec<String> {
         self.store_ids = store_ids(&keys);
-        let (mut own, mut others, mut ahead) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let (mut own, mut others, mut ahead) =
+            ([Vec::new(), Vec::new()], BTreeSet::new(), BTreeSet::new());
         for key in keys {
             match Marker::parse(&key) {
-                Some(Marker::History(at)) if image.descends_from(at) => own.push((at.index, key)),
-                Some(Marker::History(at))
+                Some(Marker::History(at, writer)) if image.descends_from(at) => {
+                    own[usize::from(writer.is_some())].push((at, key))
+                }
+                Some(Marker::History(at, _))
                     if at.index > image.index
                         && !self.ahead.contains(&key)
                         && self.others.is_empty() =>
                 {
                     ahead.insert(key);
                 }
-                Some(Marker::History(_) | Marker::Reader(_) | Marker::Successor(_)) => {
+                Some(Marker::History(..) | Marker::Reader(_) | Marker::Successor(_)) => {
                     _ = others.insert(key)
                 }
                 Some(Marker::Store(_)) | None => {}
@@ -418,8 +391,22 @@ impl StoreCheck {
         self.has_been_alone |=
             !is_wrong_store && ahead.is_empty() && !others.iter().any(|key| is_history(key));
         (self.others, self.ahead) = (others, ahead);
-        own.sort();
-        own.pop();
-        own.into_iter().map(|(_, key)| key).collect()
+        let [plain, mut with_id] = own.each_mut().map(|markers| {
+            markers.sort_by_key(|(at, _)| at.index);
+            markers.pop()
+        });
+        // A single broker writes no marker with an id, so none would ever replace this one.
+        let left_over = with_id.take_if(|(at, _)| {
+            image.brokers.len() == 1
+                && plain
+                    .as_ref()
+                    .is_some_and(|(latest, _)| latest.index > at.index)
+        });
+        self.marked = [plain, with_id].map(|marker| marker.map(|(at, _)| at));
+        own.into_iter()
+            .flatten()
+            .chain(left_over)
+            .map(|(_, key)| key)
+            .collect()
     }
 }
