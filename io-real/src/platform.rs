@@ -13,8 +13,14 @@
 mod calls;
 
 use std::io;
+use std::os::fd::AsRawFd;
 
 use nix::errno::Errno;
+use nix::sys::socket::send;
+use tokio::io::Interest;
+use tokio::net::TcpStream;
+
+use crate::disk::File;
 
 pub(crate) use calls::{
     CORRUPT_FILE_SYSTEM, MAX_OPEN_FILES, NO_NETWORK, Watches, allocate, directory_id, file_len,
@@ -30,4 +36,19 @@ pub(crate) fn retried(mut call: impl FnMut() -> nix::Result<usize>) -> io::Resul
             other => return Ok(other?),
         }
     }
+}
+
+/// Bytes that one call of [`send_copy`] holds in memory.
+const SEND_BUFFER: usize = 64 * 1024;
+
+/// As [`send_file`], through a buffer that the blocking pool fills.
+async fn send_copy(
+    stream: &TcpStream,
+    file: &File,
+    position: u64,
+    len: usize,
+) -> io::Result<usize> {
+    let bytes = file.read_at(position, len.min(SEND_BUFFER)).await?;
+    let write = || retried(|| send(stream.as_raw_fd(), &bytes, send_flags(false)));
+    stream.async_io(Interest::WRITABLE, write).await
 }

@@ -179,17 +179,22 @@ impl File {
             .map_err(|e| self.failed("read", e))
     }
 
-    /// Has the kernel read a range into the page cache, on another thread, unless it seems to be there: whoever sends it next on this one would
-    /// wait for the device, and all others with it.
+    /// Returns true if both ends of a range are in the page cache.
+    #[cfg_attr(
+        any(not(target_os = "linux"), feature = "portable"),
+        allow(dead_code, reason = "only sendfile needs it")
+    )]
+    pub(crate) fn is_cached(&self, position: u64, len: u64) -> bool {
+        let is_cached = |at: u64| platform::read_cached(&self.0.file, &mut [0], at).is_some();
+        is_cached(position) && is_cached(position + len.saturating_sub(1))
+    }
+
+    /// Reads a range into the page cache on another thread, so that sendfile(2) does not wait for the device on this one.
     #[cfg_attr(
         any(not(target_os = "linux"), feature = "portable"),
         allow(dead_code, reason = "only sendfile needs it")
     )]
     pub(crate) async fn warm(&self, position: u64, len: u64) -> io::Result<()> {
-        let is_cold = |at: u64| platform::read_cached(&self.0.file, &mut [0], at).is_none();
-        if !is_cold(position) && !is_cold(position + len.saturating_sub(1)) {
-            return Ok(());
-        }
         let inner = Arc::clone(&self.0);
         let reading = tokio::task::spawn_blocking(move || {
             let mut scratch = vec![0; UNASKED];

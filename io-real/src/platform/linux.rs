@@ -14,13 +14,14 @@ use nix::sys::sendfile::sendfile64;
 use nix::sys::socket::{MsgFlags, setsockopt, sockopt};
 use nix::{setsockopt_impl, sockopt_impl};
 use rustix::fs::{
-    AtFlags, FallocateFlags, OFlags, StatxFlags, fallocate, fcntl_getfl, fcntl_setfl, statx,
+    AtFlags, FallocateFlags, OFlags, StatxFlags, fallocate, fcntl_get_seals, fcntl_getfl,
+    fcntl_setfl, statx,
 };
 use rustix::io::{Errno as Code, ReadWriteFlags, preadv2};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
-use super::retried;
+use super::{retried, send_copy};
 use crate::disk::File;
 pub(crate) use inotify::Watches;
 
@@ -91,21 +92,33 @@ pub(crate) fn file_len(file: &fs::File) -> io::Result<u64> {
     }
 }
 
-/// Reads from the page cache. Returns `None` if the read would wait for the device.
+/// Reads from the page cache. Returns `None` if the read might wait for the device.
 pub(crate) fn read_cached(file: &fs::File, buffer: &mut [u8], position: u64) -> Option<usize> {
     let parts = &mut [IoSliceMut::new(buffer)];
     loop {
         match preadv2(file, parts, position, ReadWriteFlags::NOWAIT) {
             Ok(read @ 1..) => return Some(read),
             Err(Code::INTR) => {}
-            // Some file systems do not support RWF_NOWAIT. Linux 5.9 and 5.10 may return 0 before the end of the
-            // file (readv(2)), and recovery would truncate the log there.
-            Ok(0) | Err(Code::OPNOTSUPP | Code::INVAL) => {
+            // Linux 5.9 and 5.10 may return 0 before the end of the file (readv(2)), and recovery would truncate the log there.
+            Ok(0) => return (position >= file_len(file).ok()?).then_some(0),
+            // tmpfs has no RWF_NOWAIT, but no device either. Only its files have seals, and unlike statfs(2), that asks no server.
+            Err(Code::OPNOTSUPP | Code::INVAL) if fcntl_get_seals(file).is_ok() => {
                 return file.read_at(parts[0].as_mut(), position).ok();
             }
             Err(_) => return None,
         }
     }
+}
+
+/// Returns true for a file system without RWF_NOWAIT, such as FUSE. It may bypass the page cache, so every read may block.
+fn lacks_nowait(file: &File, position: u64) -> bool {
+    let read = preadv2(
+        file,
+        &mut [IoSliceMut::new(&mut [0])],
+        position,
+        ReadWriteFlags::NOWAIT,
+    );
+    matches!(read, Err(Code::OPNOTSUPP | Code::INVAL))
 }
 
 /// Returns the flags for send(2). `more` holds back a partial packet for the next write.
@@ -124,7 +137,12 @@ pub(crate) async fn send_file(
     let mut offset =
         i64::try_from(position).map_err(|error| io::Error::new(ErrorKind::InvalidInput, error))?;
     // sendfile(2) blocks this thread on a cache miss.
-    file.warm(position, len as u64).await?;
+    if !file.is_cached(position, len as u64) {
+        if lacks_nowait(file, position) {
+            return send_copy(stream, file, position, len).await;
+        }
+        file.warm(position, len as u64).await?;
+    }
     let send = || retried(|| sendfile64(stream, file, Some(&mut offset), len));
     stream.async_io(Interest::WRITABLE, send).await
 }
@@ -160,5 +178,25 @@ pub(crate) fn set_low_water(stream: &TcpStream, bytes: usize) -> nix::Result<()>
         setsockopt(stream, RcvLowat, &bytes)
     } else {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_nowait_only_memory_is_read_on_this_thread() {
+        let mut byte = [0];
+        let in_procfs = fs::File::open("/proc/self/cmdline").unwrap();
+        assert_eq!(read_cached(&in_procfs, &mut byte, 0), None);
+        let in_tmpfs = fs::File::from(
+            rustix::fs::memfd_create("test", rustix::fs::MemfdFlags::CLOEXEC).unwrap(),
+        );
+        in_tmpfs.write_all_at(b"x", 0).unwrap();
+        assert_eq!(
+            [0, 1].map(|at| read_cached(&in_tmpfs, &mut byte, at)),
+            [Some(1), Some(0)]
+        );
     }
 }

@@ -3,7 +3,6 @@
 
 use std::fs;
 use std::io;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -12,11 +11,9 @@ use nix::errno::Errno;
 use nix::sys::socket::sockopt::TcpKeepAlive as TcpKeepIdle;
 #[cfg(not(target_vendor = "apple"))]
 use nix::sys::socket::sockopt::TcpKeepIdle;
-use nix::sys::socket::{MsgFlags, send, setsockopt};
-use tokio::io::Interest;
+use nix::sys::socket::{MsgFlags, setsockopt};
 use tokio::net::TcpStream;
 
-use super::retried;
 use crate::disk::File;
 
 /// POSIX has no separate error for a corrupt file system.
@@ -27,9 +24,6 @@ pub(crate) const NO_NETWORK: Errno = Errno::ENETDOWN;
 
 /// The highest soft RLIMIT_NOFILE to request. macOS reports an unlimited hard limit, but rejects more than OPEN_MAX.
 pub(crate) const MAX_OPEN_FILES: u64 = 10_240;
-
-/// Bytes that one call of [`send_file`] holds in memory.
-const SEND_BUFFER: usize = 64 * 1024;
 
 /// Makes the file's data and length durable.
 ///
@@ -65,9 +59,7 @@ pub(crate) async fn send_file(
     position: u64,
     len: usize,
 ) -> io::Result<usize> {
-    let bytes = file.read_at(position, len.min(SEND_BUFFER)).await?;
-    let write = || retried(|| send(stream.as_raw_fd(), &bytes, send_flags(false)));
-    stream.async_io(Interest::WRITABLE, write).await
+    super::send_copy(stream, file, position, len).await
 }
 
 /// Sets the idle time before the first keepalive probe. There is no portable TCP_USER_TIMEOUT, so request timeouts
