@@ -186,8 +186,12 @@ impl ConfigFile {
     }
 
     pub(crate) fn security(&self) -> Result<ClientSecurity, String> {
-        ClientSecurity::from_properties(&self.pairs)
-            .map_err(|error| format!("{}: {error}", self.name))
+        let security = ClientSecurity::from_properties(&self.pairs)
+            .map_err(|error| format!("{}: {error}", self.name))?;
+        for warning in security.warnings(&self.pairs) {
+            crate::out::warn(&format!("{}: {warning}", self.name));
+        }
+        Ok(security)
     }
 }
 

@@ -4,13 +4,14 @@ use std::fmt;
 use std::io;
 
 use highwater_core::ErrorCode;
+use highwater_security::sasl::PROVIDER_UNAVAILABLE;
 
 use crate::codes::{BROKERS, about};
 
 /// Why something was not done. Its text says what to do next.
 #[derive(Debug)]
 pub enum Error {
-    /// None of these addresses answers; the error is the last one's.
+    /// None of these addresses answers; the error is the last one's. Also a login during an outage of the identity provider.
     Unreachable {
         /// Who was asked, a comma between them.
         addresses: String,
@@ -97,6 +98,9 @@ impl Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Unreachable { addresses, why } if why.kind() == PROVIDER_UNAVAILABLE => {
+                write!(f, "cannot log in to {addresses}: {why}")
+            }
             Self::Unreachable { addresses, why } => write!(
                 f,
                 "no broker responds at {addresses} ({why}): check that a broker is running there, or use another address"

@@ -12,7 +12,7 @@ use highwater_core::wire::generated::{
     ApiVersionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
 };
 use highwater_security::ClientSecurity;
-use highwater_security::sasl::Login;
+use highwater_security::sasl::{Login, PROVIDER_UNAVAILABLE};
 
 use crate::addresses;
 use crate::connection::Connection;
@@ -133,7 +133,10 @@ impl Link {
             .await?;
         let (nonce, now_ms) = (entropy::bytes16(), clock::wall_ms());
         let attempt = task::compute(move || login.begin(&handshake, nonce, now_ms)).await;
-        let mut attempt = attempt.map_err(|why| refused_login(&self.address, &why))?;
+        let mut attempt = attempt.map_err(|why| match why.kind() {
+            PROVIDER_UNAVAILABLE => unreachable_at(&self.address, why),
+            _ => refused_login(&self.address, &why),
+        })?;
         while let Some(auth_bytes) = attempt.message() {
             let response = self
                 .call(SaslAuthenticateRequest {

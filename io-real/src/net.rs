@@ -1,5 +1,7 @@
 //! TCP. A stream comes as its two halves, so that one task may read while another writes.
 
+mod names;
+
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::RangeInclusive;
@@ -186,13 +188,13 @@ fn transient(error: &io::Error) -> bool {
         )
 }
 
-/// Looks up `address` (`HOST:PORT`), and returns IPv4 addresses first, as Java does.
+/// Looks up `address` (`HOST:PORT`), and returns IPv4 addresses first, as Java does. While the name servers fail, it returns the last result.
 ///
 /// # Errors
 /// If the name does not resolve.
 pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
-    let found = tokio::net::lookup_host(address).await;
-    let mut found = Vec::from_iter(found.map_err(|e| named("look up", address, e))?);
+    let found = names::look_up(address).await;
+    let mut found = found.map_err(|e| named("look up", address, e))?;
     found.sort_by_key(SocketAddr::is_ipv6);
     Ok(found)
 }

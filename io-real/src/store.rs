@@ -1,12 +1,17 @@
 //! An object store: S3, Google Cloud Storage, Azure or a directory.
 //!
-//! Errors have the kind `NotFound`, `PermissionDenied` or `StorageFull` where the store says so. A write or a deletion that failed may
-//! still take effect.
+//! Errors have the kind `NotFound`, `PermissionDenied` or `StorageFull` where the store says so, and `ResourceBusy` for an object in an
+//! archive tier. A write or a deletion that failed may still take effect.
 
 #[cfg(feature = "store")]
 mod cloud;
 mod connect;
+#[cfg(feature = "store")]
+mod credentials;
+#[cfg(feature = "store")]
+mod http;
 
+use std::any::Any;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
@@ -26,6 +31,13 @@ use object_store::{
 const PART_BYTES: usize = 8 << 20;
 
 const SMALL_BYTES: usize = 4 << 10;
+
+/// The error codes of S3 and Azure for an object in an archive tier. With the tags, no topic's name can match.
+const ARCHIVED: [&str; 3] = [
+    "<Code>InvalidObjectState</Code>",
+    "<Code>BlobArchived</Code>",
+    "<Code>BlobBeingRehydrated</Code>",
+];
 
 /// Where a store is, and how to log in.
 #[derive(Clone, PartialEq, Eq, Default)]
@@ -86,7 +98,18 @@ impl Store {
     /// # Errors
     /// If the location is malformed, or has no credentials.
     pub fn open(location: &Location) -> io::Result<Self> {
-        let (clients, prefix, root) = connect::connect(location)?;
+        Self::open_with_tls(location, false, &|| None)
+    }
+
+    /// As [`Store::open`]. For a cloud location, `tls` may supply a `rustls::ClientConfig`. If `is_required`, an environment that
+    /// rules out its use is an error. Unstable.
+    #[doc(hidden)]
+    pub fn open_with_tls(
+        location: &Location,
+        is_required: bool,
+        tls: &dyn Fn() -> Option<Box<dyn Any>>,
+    ) -> io::Result<Self> {
+        let (clients, prefix, root) = connect::connect(location, is_required, tls)?;
         Ok(Self {
             inner: clients.others,
             uploads: clients.uploads,
@@ -435,6 +458,7 @@ fn convert(error: object_store::Error) -> io::Error {
         root.and_then(|root| root.downcast_ref::<io::Error>())
             .map(io::Error::kind),
     ) {
+        _ if ARCHIVED.iter().any(|code| text.contains(code)) => ErrorKind::ResourceBusy,
         (object_store::Error::NotFound { .. }, _) => ErrorKind::NotFound,
         (
             object_store::Error::PermissionDenied { .. }

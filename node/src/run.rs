@@ -322,9 +322,7 @@ async fn check_no_cluster_calls(frames: &mut mpsc::Receiver<FrameEvent>) -> io::
 /// Returns the object store, if this node is a broker and has one.
 fn open_store(settings: &Settings) -> io::Result<Option<Store>> {
     let is_needed = settings.config.has_remote_storage && settings.config.is_broker;
-    let store = is_needed
-        .then(|| Store::open(&settings.remote.location))
-        .transpose();
+    let store = is_needed.then(|| settings.open_store()).transpose();
     store.map_err(|error| io::Error::new(error.kind(), format!("remote.log.storage.url: {error}")))
 }
 

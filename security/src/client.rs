@@ -92,6 +92,25 @@ impl ClientSecurity {
             sasl: sasl.map(Arc::new),
         })
     }
+
+    /// Returns warnings about the login options that have no effect. `pairs` are those of [`ClientSecurity::from_properties`].
+    pub fn warnings(&self, pairs: &BTreeMap<String, String>) -> Vec<String> {
+        let (keys, mechanism) = (
+            &Keys::new(pairs),
+            self.sasl.as_ref().map(|login| login.mechanism()),
+        );
+        let ignored = pairs.keys().filter(|key| {
+            key.starts_with("sasl.")
+                && keys.get(key).is_some()
+                && !mechanism.is_some_and(|mechanism| mechanism.applies_client_key(key))
+                && !LIBRDKAFKA.iter().any(|(shared, _)| shared == key)
+        });
+        let ignored = Vec::from_iter(ignored.cloned()).join(", ");
+        let of_keys =
+            (!ignored.is_empty()).then(|| format!("these settings have no effect: {ignored}"));
+        let of_jaas = mechanism.and_then(|mechanism| mechanism.ignored_options(keys));
+        of_keys.into_iter().chain(of_jaas).collect()
+    }
 }
 
 #[cfg(test)]

@@ -69,7 +69,7 @@ impl Protocol {
 #[derive(Clone)]
 pub struct Keys<'a> {
     pairs: &'a BTreeMap<String, String>,
-    /// The most specific first. The last is empty.
+    /// The most specific first.
     prefixes: Vec<String>,
 }
 
@@ -86,6 +86,13 @@ impl<'a> Keys<'a> {
             format!("listener.name.{}.", name.to_lowercase()),
             String::new(),
         ];
+        Self { pairs, prefixes }
+    }
+
+    /// Only the keys with this prefix. Unstable.
+    #[doc(hidden)]
+    pub fn with_prefix(pairs: &'a BTreeMap<String, String>, prefix: &str) -> Self {
+        let prefixes = vec![prefix.to_owned()];
         Self { pairs, prefixes }
     }
 

@@ -43,6 +43,11 @@ impl Tls {
         match self.0 {}
     }
 
+    #[doc(hidden)]
+    pub fn client_config(&self) -> Option<Box<dyn std::any::Any>> {
+        match self.0 {}
+    }
+
     pub(crate) fn accept(&self) -> io::Result<Session> {
         match self.0 {}
     }
@@ -97,6 +102,11 @@ impl Validator {
         match self.0 {}
     }
 
+    #[doc(hidden)]
+    pub fn lacks_key_for(&self, _: &[u8]) -> bool {
+        match self.0 {}
+    }
+
     pub(crate) fn validate(&self, _: &str, _: i64) -> Result<(String, i64), &'static str> {
         match self.0 {}
     }
@@ -110,7 +120,15 @@ impl TokenSource {
         Err(unavailable("OAUTHBEARER"))
     }
 
-    pub(crate) fn token(&self, _: i64) -> io::Result<Secret> {
+    pub(crate) fn on_login_failed(&self, _: &Secret) {
+        match self.0 {}
+    }
+
+    pub(crate) fn last_error(&self) -> Option<String> {
+        match self.0 {}
+    }
+
+    pub(crate) fn token(&self) -> io::Result<Secret> {
         match self.0 {}
     }
 }

@@ -180,7 +180,8 @@ fn open_store(command: &Restore) -> Result<Store, Failure> {
         .map_err(|error| failure(format!("{file}: {error}")))?;
     properties.read_file(&file, &bytes).map_err(failure)?;
     let (settings, _) = properties.into_settings("localhost").map_err(failure)?;
-    Store::open(&settings.remote.location)
+    settings
+        .open_store()
         .map_err(|error| failure(format!("{file}: remote.log.storage.url: {error}")))
 }
 

@@ -12,6 +12,8 @@ use object_store::{BackoffConfig, ClientConfigKey, ObjectStore, RetryConfig};
 
 use super::Location;
 use super::connect::{Clients, Connection, invalid};
+use super::credentials::LastGood;
+use super::http::Connector;
 
 type Variables = Vec<(String, String)>;
 
@@ -20,6 +22,7 @@ const REQUEST_TIMEOUT: &str = "10m";
 
 pub(super) fn connect(
     location: &Location,
+    http: &Connector,
     environment: impl Iterator<Item = (OsString, OsString)>,
 ) -> io::Result<Connection> {
     let (scheme, rest) = location.url.split_once("://").unwrap_or_default();
@@ -27,20 +30,22 @@ pub(super) fn connect(
     let prefix = object_store::path::Path::parse(prefix)
         .map_err(invalid)?
         .to_string();
-    let (build, variable_prefix): (fn(&Location, &str, Variables, RetryConfig) -> _, _) =
-        match scheme {
-            _ if bucket.is_empty()
-                || !bucket
-                    .chars()
-                    .all(|c| c.is_ascii_alphanumeric() || "-._".contains(c)) =>
-            {
-                return Err(malformed());
-            }
-            "s3" => (s3, "AWS_"),
-            "gs" => (google, "GOOGLE_"),
-            "az" => (azure, "AZURE_"),
-            _ => return Err(malformed()),
-        };
+    let (build, variable_prefix): (
+        fn(&Location, &str, Variables, RetryConfig, Connector) -> _,
+        _,
+    ) = match scheme {
+        _ if bucket.is_empty()
+            || !bucket
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-._".contains(c)) =>
+        {
+            return Err(malformed());
+        }
+        "s3" => (s3, "AWS_"),
+        "gs" => (google, "GOOGLE_"),
+        "az" => (azure, "AZURE_"),
+        _ => return Err(malformed()),
+    };
     location
         .endpoint
         .as_deref()
@@ -67,6 +72,7 @@ pub(super) fn connect(
             bucket,
             options.chain(variables.clone()).collect(),
             retry,
+            http.clone(),
         )
     };
     // The client's read timeout also runs while it sends a body, so an upload can only have a limit for the whole request.
@@ -96,6 +102,7 @@ fn s3(
     bucket: &str,
     variables: Variables,
     retry: RetryConfig,
+    http: Connector,
 ) -> io::Result<Arc<dyn ObjectStore>> {
     let mut builder = AmazonS3Builder::new();
     for (key, value) in
@@ -158,13 +165,13 @@ fn s3(
         S3Key::Client(ClientConfigKey::AllowHttp),
         is_http.to_string(),
     );
-    Ok(Arc::new(
-        builder
-            .with_bucket_name(bucket)
-            .with_retry(retry)
-            .build()
-            .map_err(invalid)?,
-    ))
+    let builder = builder
+        .with_bucket_name(bucket)
+        .with_retry(retry)
+        .with_http_connector(http);
+    let source = LastGood::wrap(builder.clone().build().map_err(invalid)?.credentials());
+    let store = builder.with_credentials(source).build();
+    Ok(Arc::new(store.map_err(invalid)?))
 }
 
 fn google(
@@ -172,11 +179,13 @@ fn google(
     bucket: &str,
     variables: Variables,
     retry: RetryConfig,
+    http: Connector,
 ) -> io::Result<Arc<dyn ObjectStore>> {
-    let mut builder = parsed(variables)
-        .fold(GoogleCloudStorageBuilder::new(), |builder, (key, value)| {
-            builder.with_config(key, value)
-        });
+    // Bulk deletion needs the JSON API. All other requests use the XML API, which may be all that an endpoint has.
+    let builder = GoogleCloudStorageBuilder::new().with_disable_bulk_delete(true);
+    let mut builder = parsed(variables).fold(builder, |builder, (key, value)| {
+        builder.with_config(key, value)
+    });
     let keys = [
         GoogleConfigKey::ServiceAccount,
         GoogleConfigKey::ServiceAccountKey,
@@ -195,13 +204,13 @@ fn google(
         GoogleConfigKey::Client(ClientConfigKey::AllowHttp),
         is_http(location.endpoint.as_ref()).to_string(),
     );
-    Ok(Arc::new(
-        builder
-            .with_bucket_name(bucket)
-            .with_retry(retry)
-            .build()
-            .map_err(invalid)?,
-    ))
+    let builder = builder
+        .with_bucket_name(bucket)
+        .with_retry(retry)
+        .with_http_connector(http);
+    let source = LastGood::wrap(builder.clone().build().map_err(invalid)?.credentials());
+    let store = builder.with_credentials(source).build();
+    Ok(Arc::new(store.map_err(invalid)?))
 }
 
 fn azure(
@@ -209,6 +218,7 @@ fn azure(
     container: &str,
     variables: Variables,
     retry: RetryConfig,
+    http: Connector,
 ) -> io::Result<Arc<dyn ObjectStore>> {
     // AZURE_CREDENTIAL_TYPE can select the metadata service although there is a key.
     let mut builder = parsed(variables)
@@ -233,13 +243,13 @@ fn azure(
             .with_endpoint(endpoint.clone())
             .with_allow_http(is_http(Some(endpoint)));
     }
-    Ok(Arc::new(
-        builder
-            .with_container_name(container)
-            .with_retry(retry)
-            .build()
-            .map_err(invalid)?,
-    ))
+    let builder = builder
+        .with_container_name(container)
+        .with_retry(retry)
+        .with_http_connector(http);
+    let source = LastGood::wrap(builder.clone().build().map_err(invalid)?.credentials());
+    let store = builder.with_credentials(source).build();
+    Ok(Arc::new(store.map_err(invalid)?))
 }
 
 fn parsed<K: std::str::FromStr>(variables: Variables) -> impl Iterator<Item = (K, String)> {
@@ -312,31 +322,88 @@ fn malformed() -> io::Error {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_store_without_bulk_deletion_gets_single_requests() {
-        use std::io::{BufRead, BufReader, Write};
+    /// Returns a store whose server maps each request line to a status and a body.
+    fn mock(url: &str, respond: impl Fn(&str) -> (u16, String) + Send + 'static) -> Location {
+        use std::io::{BufRead, BufReader, Read, Write};
 
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let location = Location {
-            url: "s3://b".into(),
-            endpoint: Some(format!("http://{}", listener.local_addr().unwrap())),
-            keys: Some(("id".into(), "secret".into())),
-            ..Location::default()
-        };
-        let (deletions, deleted) = std::sync::mpsc::channel();
+        let endpoint = Some(format!("http://{}", listener.local_addr().unwrap()));
         std::thread::spawn(move || {
-            // Closing a socket with an unread body would reset it.
-            let mut sockets = Vec::new();
             for mut socket in listener.incoming().flatten() {
-                let request = BufReader::new(&socket).lines().next().unwrap().unwrap();
-                let status = match request.strip_prefix("DELETE ") {
-                    Some(path) => deletions.send(path.to_owned()).map_or(500, |()| 204),
-                    None => 400,
-                };
-                let headers = "connection: close\r\ncontent-length: 0";
-                write!(socket, "HTTP/1.1 {status} -\r\n{headers}\r\n\r\n").unwrap();
-                sockets.push(socket);
+                let mut reader = BufReader::new(&socket);
+                let lines = (&mut reader).lines().map(Result::unwrap);
+                let head = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
+                let len = head
+                    .iter()
+                    .find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+                reader.read_exact(&mut vec![0; len.unwrap_or(0)]).unwrap();
+                let (status, body) = respond(&head[0]);
+                let headers = format!(
+                    "connection: close\r\netag: 1\r\ncontent-length: {}",
+                    body.len()
+                );
+                write!(socket, "HTTP/1.1 {status} -\r\n{headers}\r\n\r\n{body}").unwrap();
             }
+        });
+        Location {
+            url: url.into(),
+            endpoint,
+            keys: Some(("id".into(), "c2VjcmV0".into())),
+            ..Location::default()
+        }
+    }
+
+    #[test]
+    fn an_archived_object_is_told_from_a_denied_one() {
+        for (url, status, code, kind) in [
+            (
+                "s3://b",
+                403,
+                "InvalidObjectState",
+                io::ErrorKind::ResourceBusy,
+            ),
+            (
+                "s3://b",
+                403,
+                "AccessDenied",
+                io::ErrorKind::PermissionDenied,
+            ),
+            ("az://b", 409, "BlobArchived", io::ErrorKind::ResourceBusy),
+        ] {
+            let location = mock(url, move |_| {
+                (status, format!("<Error><Code>{code}</Code></Error>"))
+            });
+            let store = crate::store::Store::open(&location).unwrap();
+            let error =
+                crate::process::run(store.download("InvalidObjectState", 0..1)).unwrap_err();
+            assert_eq!(error.kind(), kind, "{error}");
+        }
+    }
+
+    #[test]
+    fn a_key_that_looks_like_an_error_code_is_uploaded() {
+        const KEY: &str = "InternalError.SlowDown";
+        let body = format!("<Result><Key>{KEY}</Key><UploadId>1</UploadId><ETag>1</ETag></Result>");
+        let location = mock("s3://b", move |_| (200, body.clone()));
+        crate::process::run(async move {
+            let mut upload = crate::store::Store::open(&location).unwrap().upload(KEY);
+            upload
+                .write(&vec![0; crate::store::PART_BYTES + 1])
+                .await
+                .unwrap();
+            upload.finish().await.unwrap();
+        });
+    }
+
+    #[test]
+    fn a_store_without_bulk_deletion_gets_single_requests() {
+        let (deletions, deleted) = std::sync::mpsc::channel();
+        let location = mock("s3://b", move |request| {
+            let status = match request.strip_prefix("DELETE ") {
+                Some(path) => deletions.send(path.to_owned()).map_or(500, |()| 204),
+                None => 400,
+            };
+            (status, String::new())
         });
         crate::process::run(async move {
             let store = crate::store::Store::open(&location).unwrap();
@@ -358,6 +425,7 @@ mod tests {
             };
             let result = connect(
                 &location,
+                &Connector::default(),
                 variables
                     .iter()
                     .map(|(name, value)| (name.into(), value.into())),

@@ -19,7 +19,15 @@ pub(super) struct Clients {
 /// The clients, the prefix of their keys, and the directory of a `file://` store.
 pub(super) type Connection = (Clients, String, Option<PathBuf>);
 
-pub(super) fn connect(location: &Location) -> io::Result<Connection> {
+#[cfg_attr(
+    not(feature = "store"),
+    allow(unused_variables, reason = "a directory needs no TLS")
+)]
+pub(super) fn connect(
+    location: &Location,
+    requires_tls_config: bool,
+    tls: &dyn Fn() -> Option<Box<dyn std::any::Any>>,
+) -> io::Result<Connection> {
     let (scheme, rest) = location.url.split_once("://").unwrap_or_default();
     if scheme == "file" && rest.starts_with('/') {
         let created = std::fs::create_dir_all(rest).ok();
@@ -41,7 +49,10 @@ pub(super) fn connect(location: &Location) -> io::Result<Connection> {
         return Ok((clients, prefix, Some(rest.into())));
     }
     cfg_select! {
-        feature = "store" => super::cloud::connect(location, std::env::vars_os()),
+        feature = "store" => {
+            let http = super::http::Connector::new(tls(), requires_tls_config)?;
+            super::cloud::connect(location, &http, std::env::vars_os())
+        }
         _ => Err(invalid("expected file:///directory, because this build lacks the Cargo feature `cloud`")),
     }
 }

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use highwater_security::tls::Tls;
 use highwater_security::{ClientSecurity, Protocol, sasl};
+use tokio::sync::Notify;
 
 /// The keys, certificates and users of a node's listeners. [`crate::Properties`] makes them. The default is plaintext everywhere.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +18,8 @@ pub struct SecuritySettings {
     /// For connections to the controller listeners of other nodes.
     pub(crate) peers: ClientSecurity,
     pub(crate) metrics: Option<Arc<Tls>>,
+    /// For the object store, if it has a trust store.
+    pub(crate) store: Option<Arc<Tls>>,
 }
 
 impl SecuritySettings {
@@ -53,4 +57,14 @@ pub(crate) struct Sasl {
     pub(crate) max_request_bytes: u32,
     /// `connection.failed.authentication.delay.ms`.
     pub(crate) failure_delay: Duration,
+    pub(crate) key_refresh: KeyRefresh,
+}
+
+/// Connects the logins that need new OAUTHBEARER keys with the task that fetches them.
+#[derive(Debug, Default)]
+pub(crate) struct KeyRefresh {
+    pub(crate) wanted: Notify,
+    pub(crate) started: Notify,
+    pub(crate) ended: Notify,
+    pub(crate) has_failed: AtomicBool,
 }

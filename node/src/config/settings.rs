@@ -6,9 +6,11 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use highwater_core::{BrokerId, Config, FlushPolicy};
+use highwater_security::Keys;
+use highwater_security::tls::{Role, Tls};
 
 use super::security::SecuritySettings;
-use crate::io::store::Location;
+use crate::io::store::{Location, Store};
 
 /// The default limit of one TCP connect. After a lost SYN, a new attempt is faster than the kernel's exponential backoff.
 pub(crate) const CONNECT_TIMEOUT_MS: u32 = 1_000;
@@ -172,6 +174,23 @@ fn default_threads() -> usize {
 }
 
 impl Settings {
+    /// Opens the object store, with its trust store or else the system's certificates. Unstable.
+    #[doc(hidden)]
+    pub fn open_store(&self) -> std::io::Result<Store> {
+        let configured = self.security.store.as_ref();
+        Store::open_with_tls(
+            &self.remote.location,
+            configured.is_some(),
+            &|| match configured {
+                Some(tls) => tls.client_config(),
+                // This fails only in a build without the feature `tls`.
+                None => Tls::load(&Keys::new(&BTreeMap::new()), Role::Client)
+                    .ok()?
+                    .client_config(),
+            },
+        )
+    }
+
     /// The defaults, for a node with its data at `data` that listens on `listen`.
     pub fn new(data: PathBuf, listen: &str) -> Self {
         let mut config = Config::new(BrokerId(1), "localhost", 0);

@@ -1,16 +1,15 @@
 //! The identity provider's endpoints: `file:`, `http:` and `https:` URLs. Every call blocks.
 
-use std::io;
-use std::sync::{Mutex, PoisonError};
+use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
+use ureq::http::{Response, Uri};
 
+use super::options::HTTPS_OPTIONS;
 use crate::jaas::Entry;
 use crate::keys::{ConfigError, Keys, Secret};
-use crate::tls::{agent, https_roots};
+use crate::tls::http_agent;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_BYTES: u64 = 1 << 20;
@@ -19,11 +18,11 @@ const MAX_BYTES: u64 = 1 << 20;
 #[derive(Debug)]
 pub(super) enum Endpoint {
     File(String),
-    Http(String, ureq::Agent),
+    Http(Uri, ureq::Agent),
 }
 
 impl Endpoint {
-    /// As in Kafka, the `ssl.truststore.*` options of the JAAS entry apply to HTTPS. The default is the system's certificates.
+    /// As in Kafka, the `ssl.*` options of the JAAS entry apply to HTTPS. The default is the system's certificates.
     pub(super) fn load(
         keys: &Keys<'_>,
         key: &str,
@@ -40,118 +39,81 @@ impl Endpoint {
                 path.strip_prefix("//").unwrap_or(path).to_owned(),
             ));
         }
-        let roots = match url.split_once("://") {
-            Some(("http", _)) => Vec::new(),
-            Some(("https", _)) => {
-                let options = jaas.iter().flat_map(|entry| &entry.options);
-                let options =
-                    options.map(|(name, value)| (name.clone(), value.expose().to_owned()));
-                let uri: ureq::http::Uri = url
-                    .parse()
-                    .map_err(|_| keys.error(key, "is not a valid URL"))?;
-                https_roots(
-                    &Keys::new(&options.collect()),
-                    uri.host().unwrap_or_default(),
-                )?
-            }
-            _ => return Err(keys.error(key, "must begin with https://, http:// or file:")),
-        };
-        Ok(Self::Http(url.to_owned(), agent(&roots, None, TIMEOUT)))
-    }
-
-    pub(super) fn get(&self) -> io::Result<String> {
-        match self {
-            Self::File(path) => std::fs::read_to_string(path)
-                .map_err(|error| io::Error::other(format!("{path}: {error}"))),
-            Self::Http(url, agent) => body(agent.get(url).call()),
+        if !matches!(url.split_once("://"), Some(("http" | "https", _))) {
+            return Err(keys.error(key, "must begin with https://, http:// or file:"));
         }
+        let uri = url
+            .parse()
+            .map_err(|_| keys.error(key, "is not a valid URL"))?;
+        let options = HTTPS_OPTIONS
+            .iter()
+            .filter_map(|&name| Some((name.to_owned(), jaas?.option(name)?.to_owned())));
+        let agent = http_agent(&Keys::new(&options.collect()), &uri, TIMEOUT)?;
+        Ok(Self::Http(uri, agent))
     }
-}
 
-fn body(response: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> io::Result<String> {
-    let read = response.and_then(|mut response| {
+    /// Reads the file, or sends a GET, or a POST if there is a form. `PermissionDenied` means that a retry is unlikely to help.
+    pub(super) fn call(&self, form: Option<&Form>) -> io::Result<String> {
+        let (uri, agent) = match self {
+            Self::Http(uri, agent) => (uri, agent),
+            Self::File(path) => {
+                return std::fs::read_to_string(path)
+                    .map_err(|error| io::Error::other(format!("{path}: {error}")));
+            }
+        };
+        let response = match form {
+            None => agent
+                .get(uri)
+                .config()
+                .http_status_as_error(false)
+                .build()
+                .call(),
+            Some(form) => (agent.post(uri).config().http_status_as_error(false).build())
+                .header("Authorization", form.authorization.expose())
+                .send_form(form.fields.clone()),
+        };
         response
-            .body_mut()
-            .with_config()
-            .limit(MAX_BYTES)
-            .read_to_string()
-    });
-    read.map_err(|error| io::Error::other(error.to_string()))
+            .map_err(ureq::Error::into_io)
+            .and_then(body)
+            .map_err(|error| {
+                // The rest of the URL may contain a secret.
+                let host = uri
+                    .authority()
+                    .and_then(|all| all.as_str().rsplit('@').next())
+                    .unwrap_or_default();
+                io::Error::new(
+                    error.kind(),
+                    format!("the identity provider at {host}: {error}"),
+                )
+            })
+    }
 }
 
-/// Where a client gets its token: from a file, or by the client credentials grant (KIP-768).
+/// A request for a token.
 #[derive(Debug)]
-pub(super) struct TokenSource {
-    endpoint: Endpoint,
-    authorization: Secret,
-    scope: Option<String>,
-    /// The last token, and until when it is reused.
-    cached: Mutex<Option<(Secret, i64)>>,
+pub(super) struct Form {
+    pub(super) authorization: Secret,
+    pub(super) fields: Vec<(&'static str, String)>,
 }
 
-impl TokenSource {
-    const URL: &str = "sasl.oauthbearer.token.endpoint.url";
-
-    pub(super) fn load(keys: &Keys<'_>, jaas: Option<&Entry>) -> Result<Self, ConfigError> {
-        const ID: &str = "sasl.oauthbearer.client.credentials.client.id";
-        let endpoint = Endpoint::load(keys, Self::URL, jaas)?;
-        let either = |key, option| keys.get(key).or_else(|| jaas?.option(option));
-        let pair = match (
-            either(ID, "clientId"),
-            either(
-                "sasl.oauthbearer.client.credentials.client.secret",
-                "clientSecret",
-            ),
-        ) {
-            (Some(id), Some(secret)) => format!("{id}:{secret}"),
-            _ if matches!(endpoint, Endpoint::File(_)) => String::new(),
-            _ => {
-                return Err(keys.error(
-                    ID,
-                    "the token endpoint needs a client id and a client secret",
-                ));
-            }
-        };
-        Ok(Self {
-            endpoint,
-            authorization: Secret::from(&*format!("Basic {}", BASE64_STANDARD.encode(pair))),
-            scope: either("sasl.oauthbearer.scope", "scope").map(str::to_owned),
-            cached: Mutex::default(),
-        })
-    }
-
-    pub(super) fn token(&self, now_ms: i64) -> io::Result<Secret> {
-        self.fetch(now_ms).map_err(|error| {
-            io::Error::other(format!("cannot get a token from {}: {error}", Self::URL))
-        })
-    }
-
-    fn fetch(&self, now_ms: i64) -> io::Result<Secret> {
-        let Endpoint::Http(url, agent) = &self.endpoint else {
-            return Ok(self.endpoint.get()?.trim().into());
-        };
-        let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((token, _)) = cached.as_ref().filter(|(_, until_ms)| now_ms < *until_ms) {
-            return Ok(token.clone());
-        }
-        let form = [("grant_type", "client_credentials")]
-            .into_iter()
-            .chain(self.scope.as_deref().map(|scope| ("scope", scope)));
-        let text = body(
-            agent
-                .post(url)
-                .header("Authorization", self.authorization.expose())
-                .send_form(form),
-        )?;
-        let json: Value = serde_json::from_str(&text).unwrap_or_default();
-        let token = Secret::from(
-            json["access_token"]
-                .as_str()
-                .ok_or_else(|| io::Error::other("the response has no access_token"))?,
-        );
-        // Half of its lifetime, so that a session that begins with it is not about to end.
-        let reuse_ms = json["expires_in"].as_i64().unwrap_or(0).saturating_mul(500);
-        *cached = Some((token.clone(), now_ms.saturating_add(reuse_ms)));
-        Ok(token)
-    }
+fn body(mut response: Response<ureq::Body>) -> io::Result<String> {
+    let status = response.status();
+    let text = response
+        .body_mut()
+        .with_config()
+        .limit(MAX_BYTES)
+        .read_to_string();
+    let kind = match status.as_u16() {
+        200..300 => return text.map_err(ureq::Error::into_io),
+        400 | 401 | 403 => ErrorKind::PermissionDenied,
+        // That includes 404 and redirects, which a proxy may send while the provider restarts.
+        _ => ErrorKind::Other,
+    };
+    // RFC 6749, section 5.2. The description may quote the request.
+    let json: Value = serde_json::from_str(&text.unwrap_or_default()).unwrap_or_default();
+    let code = json["error"].as_str().filter(|code| code.len() <= 64);
+    let code = code
+        .map(|code| format!(" ({})", code.escape_debug()))
+        .unwrap_or_default();
+    Err(io::Error::new(kind, format!("HTTP {status}{code}")))
 }

@@ -12,8 +12,8 @@ use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, Validation};
 use ring::signature::{self as ring_signature, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde_json::Value;
 
-use super::Mechanism;
 use super::endpoint::Endpoint;
+use super::{Mechanism, messages};
 use crate::keys::{ConfigError, Keys};
 
 const URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
@@ -98,13 +98,27 @@ impl Validator {
         age >= self.refresh_interval || self.has_missed_key.load(Ordering::Relaxed)
     }
 
+    /// Returns true if the token in a client's message names a key that the set does not have. Unstable.
+    #[doc(hidden)]
+    pub fn lacks_key_for(&self, message: &[u8]) -> bool {
+        let key_id = || {
+            let (_, token) = messages::bearer(str::from_utf8(message).ok()?).ok()?;
+            jsonwebtoken::decode_header(token).ok()?.kid
+        };
+        key_id().is_some_and(|wanted| {
+            let keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+            !keys.iter().any(|(id, _)| id.as_ref() == Some(&wanted))
+        })
+    }
+
     /// Fetches the keys. Blocks.
     ///
     /// # Errors
     /// If the endpoint fails or has no usable key. The previous keys stay in use.
     pub fn refresh(&self) -> io::Result<()> {
         self.has_missed_key.store(false, Ordering::Relaxed);
-        let set: Value = serde_json::from_str(&self.endpoint.get()?).map_err(io::Error::other)?;
+        let set: Value = serde_json::from_str(&self.endpoint.call(None)?)
+            .map_err(|error| io::Error::other(format!("the key set is not JSON: {error}")))?;
         let usable = set["keys"]
             .as_array()
             .into_iter()

@@ -12,7 +12,7 @@ use subtle::ConstantTimeEq as _;
 
 use super::TokenSource;
 use super::messages::{attribute, base64, escape};
-use super::{Mechanism, scram};
+use super::{Mechanism, options, scram};
 use crate::jaas;
 use crate::keys::{ConfigError, Keys, Secret};
 use crate::tls::denied;
@@ -27,7 +27,8 @@ pub struct Login {
 #[derive(Debug)]
 enum Credentials {
     Password(String, Secret),
-    Token(TokenSource),
+    /// With the encoded SASL extensions.
+    Token(TokenSource, Secret),
 }
 
 /// One authentication: send [`Attempt::message`] in SaslAuthenticate and pass the response on, until there is no message.
@@ -37,6 +38,19 @@ pub struct Attempt {
     message: Option<Secret>,
     expected: Expected,
     lifetime: Option<Duration>,
+    /// The token of OAUTHBEARER, until the broker has accepted it.
+    unconfirmed_token: Option<Secret>,
+}
+
+/// A broker that cannot verify a token may close the connection without a response.
+impl Drop for Attempt {
+    fn drop(&mut self) {
+        if let (Credentials::Token(source, _), Some(token)) =
+            (&self.login.credentials, &self.unconfirmed_token)
+        {
+            source.on_login_failed(token);
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -61,9 +75,10 @@ impl Login {
         let entry = mechanism.jaas(keys)?;
         let option = |name| entry.as_ref().and_then(|entry| entry.option(name));
         let credentials = match (mechanism, option("username"), option("password")) {
-            (Mechanism::OAuthBearer, ..) => {
-                Credentials::Token(TokenSource::load(keys, entry.as_ref())?)
-            }
+            (Mechanism::OAuthBearer, ..) => Credentials::Token(
+                TokenSource::load(keys, entry.as_ref())?,
+                options::extensions(keys, entry.as_ref())?,
+            ),
             _ if option("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true")) => {
                 return Err(keys.error(jaas::INLINE, "delegation tokens are not supported"));
             }
@@ -102,20 +117,29 @@ impl Login {
     pub(super) fn password(&self) -> Option<(&str, &Secret)> {
         match &self.credentials {
             Credentials::Password(user, password) => Some((user, password)),
-            Credentials::Token(_) => None,
+            Credentials::Token(..) => None,
         }
     }
 
-    /// Begins an authentication, after the broker's response to SaslHandshake. `nonce` must be random. With OAUTHBEARER it may
-    /// block to fetch a token.
+    /// Returns why the last request for an OAUTHBEARER token failed, if it did. The previous token serves until it expires.
+    pub fn refresh_error(&self) -> Option<String> {
+        match &self.credentials {
+            Credentials::Token(source, _) => source.last_error(),
+            Credentials::Password(..) => None,
+        }
+    }
+
+    /// Begins an authentication, after the broker's response to SaslHandshake. `nonce` must be random. With OAUTHBEARER it
+    /// blocks if it has no valid token, by the system's clock. A thread then refreshes the token until this login is dropped.
     ///
     /// # Errors
-    /// `PermissionDenied` if the broker rejected the mechanism. Another kind if no token is available.
+    /// `PermissionDenied` if the broker rejected the mechanism. Another kind if no token is available, which is
+    /// [`PROVIDER_UNAVAILABLE`](super::PROVIDER_UNAVAILABLE) if a retry may help.
     pub fn begin(
         self: Arc<Self>,
         handshake: &SaslHandshakeResponse,
         nonce: [u8; 16],
-        now_ms: i64,
+        _now_ms: i64,
     ) -> io::Result<Attempt> {
         if handshake.error_code != 0 {
             let enabled = Vec::from_iter(
@@ -133,11 +157,13 @@ impl Login {
                 ),
             }));
         }
+        let mut unconfirmed_token = None;
         let (message, expected) = match (&self.credentials, self.mechanism) {
-            (Credentials::Token(source), _) => (
+            (Credentials::Token(source, extensions), _) => (
                 format!(
-                    "n,,\x01auth=Bearer {}\x01\x01",
-                    source.token(now_ms)?.expose()
+                    "n,,\x01auth=Bearer {}\x01{}\x01",
+                    unconfirmed_token.insert(source.token()?).expose(),
+                    extensions.expose()
                 ),
                 Expected::Success,
             ),
@@ -163,6 +189,7 @@ impl Login {
             message: Some(Secret::from(&*message)),
             expected,
             lifetime: None,
+            unconfirmed_token,
         })
     }
 }
@@ -230,6 +257,7 @@ impl Attempt {
                 None
             }
         };
+        self.unconfirmed_token = None;
         Ok(())
     }
 }

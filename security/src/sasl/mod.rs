@@ -7,13 +7,16 @@ mod endpoint;
 mod jwt;
 mod login;
 mod messages;
+mod options;
 mod scram;
 mod server;
+#[cfg(feature = "tls")]
+mod token;
 
 cfg_select! {
     feature = "tls" => {
         pub use jwt::Validator;
-        use endpoint::TokenSource;
+        use token::TokenSource;
     }
     _ => {
         pub use crate::without_tls::Validator;
@@ -27,6 +30,9 @@ pub use server::{Authenticated, Context, Exchange, Failure, Server, Step};
 use highwater_core::security::ScramMechanism;
 
 use crate::keys::{ConfigError, Keys};
+
+/// The kind of error with which [`Login::begin`] reports an outage of the identity provider. A later login may succeed.
+pub const PROVIDER_UNAVAILABLE: std::io::ErrorKind = std::io::ErrorKind::ResourceBusy;
 
 /// A SASL mechanism.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,10 +3,9 @@
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rustls::client::verify_server_name;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::server::{NoServerSessionStorage, ParsedCertificate};
+use rustls::server::NoServerSessionStorage;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{
     ClientConfig, ClientConnection, ServerConfig, ServerConnection, SupportedProtocolVersion,
@@ -130,20 +129,29 @@ impl Tls {
         Ok(Session::new(connection.into()))
     }
 
+    /// Returns a client's `rustls::ClientConfig`. Its type is erased, because the caller may be built without rustls. Unstable.
+    #[doc(hidden)]
+    pub fn client_config(&self) -> Option<Box<dyn std::any::Any>> {
+        Some(Box::new(ClientConfig::clone(
+            self.loaded().client.as_ref()?,
+        )))
+    }
+
     pub(super) fn connect(&self, address: &str) -> io::Result<Session> {
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+        Ok(Session::new(self.connect_to_host(host)?.into()))
+    }
+
+    pub(super) fn connect_to_host(&self, host: &str) -> io::Result<ClientConnection> {
         let config = self
             .loaded()
             .client
             .clone()
             .ok_or(io::ErrorKind::Unsupported)?;
-        let host = address
-            .rsplit_once(':')
-            .map_or(address, |(host, _)| host)
-            .trim_matches(['[', ']']);
+        let host = host.trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned())
             .map_err(|_| denied(format!("{host:?} is not a valid host name for TLS")))?;
-        let connection = ClientConnection::new(config, name).map_err(io::Error::other)?;
-        Ok(Session::new(connection.into()))
+        ClientConnection::new(config, name).map_err(io::Error::other)
     }
 }
 
@@ -327,7 +335,7 @@ impl Settings {
     deprecated,
     reason = "ring has no post-quantum key exchange, but aws-lc-rs would add 2 MB and minutes to every build"
 )]
-pub(crate) fn ring_provider() -> CryptoProvider {
+fn ring_provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()
 }
 
@@ -376,23 +384,4 @@ fn versions(keys: &Keys<'_>) -> Result<Vec<&'static SupportedProtocolVersion>, C
         }
         versions => Ok(versions),
     }
-}
-
-/// Returns the roots for HTTPS to one host, from the trust store or else from the system. Blocks.
-///
-/// The HTTP client lets every root issue certificates. So one that is no authority is included only if it is the host's own.
-pub(crate) fn https_roots(
-    keys: &Keys<'_>,
-    host: &str,
-) -> Result<Vec<CertificateDer<'static>>, ConfigError> {
-    let mut roots = match Store::of_trust(keys)? {
-        Some(store) => store.certificates(&store.read()?)?,
-        None => rustls_native_certs::load_native_certs().certs,
-    };
-    let name = ServerName::try_from(host.trim_matches(['[', ']']));
-    roots.retain(|der| {
-        certificate::is_authority(der)
-            || matches!((ParsedCertificate::try_from(der), &name), (Ok(own), Ok(name)) if verify_server_name(&own, name).is_ok())
-    });
-    Ok(roots)
 }

@@ -1,79 +1,109 @@
-//! Builds blocking HTTP clients.
+//! Builds blocking HTTP clients. They trust by the same rules as Kafka connections, which ureq's own TLS cannot be told to do.
 
-use std::sync::Arc;
+use std::io::{Read as _, Write as _};
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::sign::CertifiedKey;
+use rustls::{ClientConnection, StreamOwned};
 use ureq::http::Uri;
-use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
+use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::transport::{
+    Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, TcpConnector, Transport,
+    TransportAdapter,
+};
 
-use super::config::{https_roots, ring_provider};
-use super::ec_key;
-use super::stores::Store;
+use super::verify::explain;
+use super::{Role, Tls};
 use crate::keys::{ConfigError, Keys};
 
-/// Returns a client for `uri` with the `ssl.truststore.*` and `ssl.keystore.*` keys. It is only for the `highwater` command.
+/// Returns a client for `uri` with the `ssl.*` keys. Outside this crate, it is only for the `highwater` command.
 #[doc(hidden)]
 pub fn http_agent(
     keys: &Keys<'_>,
     uri: &Uri,
     timeout: Duration,
 ) -> Result<ureq::Agent, ConfigError> {
-    if uri.scheme_str() != Some("https") {
-        return Ok(agent(&[], None, timeout));
-    }
-    let roots = https_roots(keys, uri.host().unwrap_or_default())?;
-    let identity = Store::of_key(keys)?
-        .as_ref()
-        .map(client_certificate)
-        .transpose()?;
-    Ok(agent(&roots, identity, timeout))
-}
-
-pub(crate) fn agent(
-    roots: &[CertificateDer<'_>],
-    identity: Option<ClientCert>,
-    timeout: Duration,
-) -> ureq::Agent {
-    let tls = TlsConfig::builder()
-        .unversioned_rustls_crypto_provider(Arc::new(ring_provider()))
-        .root_certs(RootCerts::new_with_certs(&certificates(roots)))
-        .client_cert(identity);
     // A redirect could lead from HTTPS to HTTP. Java ignores the proxy variables too.
     let config = ureq::Agent::config_builder()
-        .tls_config(tls.build())
         .timeout_global(Some(timeout))
         .max_redirects(0)
-        .proxy(None);
-    config.build().into()
+        .proxy(None)
+        .build();
+    let (tcp, resolver) = (TcpConnector::default(), DefaultResolver::default());
+    if uri.scheme_str() != Some("https") {
+        return Ok(ureq::Agent::with_parts(config, tcp, resolver));
+    }
+    let tls = TlsConnector(Tls::load(keys, Role::Client)?);
+    Ok(ureq::Agent::with_parts(
+        config,
+        ().chain(tcp).chain(tls),
+        resolver,
+    ))
 }
 
-fn certificates(all: &[CertificateDer<'_>]) -> Vec<Certificate<'static>> {
-    all.iter()
-        .map(|der| Certificate::from_der(der).to_owned())
-        .collect()
+#[derive(Debug)]
+struct TlsConnector(Tls);
+
+impl<Tcp: Transport> Connector<Tcp> for TlsConnector {
+    type Out = TlsTransport;
+
+    fn connect(
+        &self,
+        details: &ConnectionDetails<'_>,
+        tcp: Option<Tcp>,
+    ) -> Result<Option<TlsTransport>, ureq::Error> {
+        let tcp = tcp.ok_or(ureq::Error::ConnectionFailed)?;
+        let mut socket = TransportAdapter::new(tcp.boxed(), details.current_time.clone());
+        socket.set_timeout(details.timeout);
+        let mut session = self
+            .0
+            .connect_to_host(details.uri.host().unwrap_or_default())?;
+        session.complete_io(&mut socket).map_err(|error| {
+            let of_tls = error.get_ref().and_then(|inner| inner.downcast_ref());
+            of_tls.map(explain).unwrap_or(error)
+        })?;
+        let config = details.config;
+        Ok(Some(TlsTransport {
+            stream: StreamOwned::new(session, socket),
+            plaintext: LazyBuffers::new(config.input_buffer_size(), config.output_buffer_size()),
+        }))
+    }
 }
 
-fn client_certificate(store: &Store) -> Result<ClientCert, ConfigError> {
-    let (chain, key) = store.identity(&store.read()?)?;
-    let key = chain
-        .first()
-        .and_then(|leaf| ec_key::with_public_point(&key, leaf))
-        .unwrap_or(key);
-    // ureq would notice a wrong key only when it connects.
-    CertifiedKey::from_der(chain.clone(), key.clone_key(), &ring_provider())
-        .map_err(|error| store.error(error))?;
-    // ureq does not export the type that names the format of a DER key.
-    let label = match key {
-        PrivateKeyDer::Pkcs1(_) => "RSA PRIVATE KEY",
-        PrivateKeyDer::Sec1(_) => "EC PRIVATE KEY",
-        _ => "PRIVATE KEY",
-    };
-    let body = BASE64_STANDARD.encode(key.secret_der());
-    let pem = format!("-----BEGIN {label}-----\n{body}\n-----END {label}-----\n");
-    let key = PrivateKey::from_pem(pem.as_bytes()).map_err(|error| store.error(error))?;
-    Ok(ClientCert::new_with_certs(&certificates(&chain), key))
+struct TlsTransport {
+    stream: StreamOwned<ClientConnection, TransportAdapter>,
+    plaintext: LazyBuffers,
+}
+
+/// Omits the buffers, which hold credentials.
+impl std::fmt::Debug for TlsTransport {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("TlsTransport")
+    }
+}
+
+impl Transport for TlsTransport {
+    fn buffers(&mut self) -> &mut dyn Buffers {
+        &mut self.plaintext
+    }
+
+    fn transmit_output(&mut self, len: usize, timeout: NextTimeout) -> Result<(), ureq::Error> {
+        self.stream.sock.set_timeout(timeout);
+        self.stream.write_all(&self.plaintext.output()[..len])?;
+        Ok(self.stream.flush()?)
+    }
+
+    fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, ureq::Error> {
+        self.stream.sock.set_timeout(timeout);
+        let len = self.stream.read(self.plaintext.input_append_buf())?;
+        self.plaintext.input_appended(len);
+        Ok(len != 0)
+    }
+
+    fn is_open(&mut self) -> bool {
+        self.stream.sock.get_mut().is_open()
+    }
+
+    fn is_tls(&self) -> bool {
+        true
+    }
 }

@@ -23,8 +23,6 @@ use std::io;
 cfg_select! {
     feature = "tls" => {
         pub use config::Tls;
-        pub(crate) use config::https_roots;
-        pub(crate) use https::agent;
         #[doc(hidden)]
         pub use https::http_agent;
         use session::Session;

@@ -12,7 +12,7 @@ use crate::config::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 27] = [
+const OURS: [(&str, ValueType, &str); 31] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -61,8 +61,28 @@ const OURS: [(&str, ValueType, &str); 27] = [
         ValueType::Password,
         "",
     ),
+    (
+        "remote.log.storage.ssl.truststore.location",
+        ValueType::String,
+        "",
+    ),
+    (
+        "remote.log.storage.ssl.truststore.password",
+        ValueType::Password,
+        "",
+    ),
+    (
+        "remote.log.storage.ssl.truststore.type",
+        ValueType::String,
+        "",
+    ),
     ("remote.log.storage.url", ValueType::String, ""),
     ("remote.log.sweep.interval.ms", ValueType::Int, "3600000"),
+    (
+        "sasl.oauthbearer.header.urlencode",
+        ValueType::Boolean,
+        "false",
+    ),
     ("sasl.scram.initial.users", ValueType::Password, ""),
 ];
 

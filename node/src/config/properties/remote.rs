@@ -1,5 +1,10 @@
 //! Tiered storage.
 
+use std::sync::Arc;
+
+use highwater_security::Keys;
+use highwater_security::tls::{Role, Tls};
+
 use super::values::{POSITIVE, boolean, number};
 use super::{Pairs, error};
 use crate::config::settings::{Settings, SettingsError};
@@ -41,6 +46,12 @@ pub(super) fn settings(
     }
     if is_local && !to.is_standalone() {
         warnings.push(format!("{URL} names a directory: every broker must see the same files there, or it cannot read what the others have uploaded"));
+    }
+    if has_url && text("remote.log.storage.ssl.truststore.location").is_some() {
+        let mut own = pairs.clone();
+        own.retain(|key, _| super::keys::is_known(key));
+        let keys = Keys::with_prefix(&own, "remote.log.storage.");
+        to.security.store = Some(Arc::new(Tls::load(&keys, Role::Client)?));
     }
     let config = &mut to.config;
     config.has_remote_storage = has_url;

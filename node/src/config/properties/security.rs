@@ -11,7 +11,7 @@ use highwater_security::{ClientSecurity, ConfigError, Keys, Protocol};
 use super::environment::JAAS_FILE;
 use super::values::{NATURAL, POSITIVE, boolean, number};
 use super::{Pairs, error, keys, listeners, listing};
-use crate::config::security::{ListenerSecurity, Sasl};
+use crate::config::security::{KeyRefresh, ListenerSecurity, Sasl};
 use crate::config::settings::{Listener, Settings, SettingsError};
 use crate::io::settings_seed;
 
@@ -142,6 +142,7 @@ fn listener(
     let sasl = protocol.has_sasl.then(|| {
         Ok::<_, ConfigError>(Arc::new(Sasl {
             server: sasl::Server::load(keys, login.as_ref(), settings_seed())?,
+            key_refresh: KeyRefresh::default(),
             max_request_bytes: keys.number("sasl.server.max.receive.size", MAX_LOGIN_BYTES)?,
             failure_delay: Duration::from_millis(
                 keys.number("connection.failed.authentication.delay.ms", 100u32)?
@@ -257,6 +258,15 @@ fn metrics(pairs: &Pairs, settings: &Settings) -> Result<Option<Arc<Tls>>, Setti
 
 fn warn_of_ignored(pairs: &Pairs, settings: &Settings, warnings: &mut Vec<String>) {
     const JAAS: &str = "sasl.jaas.config";
+    let security = &settings.security;
+    for ListenerSecurity { name, sasl, .. } in
+        security.clients.values().chain([&security.controller])
+    {
+        for mechanism in sasl.iter().flat_map(|sasl| sasl.server.mechanisms()) {
+            let ignored = mechanism.ignored_options(&Keys::of_listener(pairs, name));
+            warnings.extend(ignored.map(|text| format!("listener {name}: {text}")));
+        }
+    }
     let has_file = Keys::new(pairs).get(JAAS_FILE).is_some();
     for name in pairs.keys() {
         let of_listener = keys::of_listener(name);

@@ -286,7 +286,7 @@ impl Requests<'_> {
             asked.version,
             policy,
         ))
-        .await
+        .await?
         {
             let is_open = self.enqueue(Pending::new(asked, arrived, Some(Answer::Body(response))));
             return error.map_or(Ok(is_open), Err);

@@ -17,6 +17,7 @@ use highwater_security::sasl::{Authenticated, Context, Exchange, Failure, Mechan
 use highwater_security::tls::stream;
 
 use super::Policy;
+use super::refresh::await_signing_key;
 use crate::config::security::{ListenerSecurity, Sasl};
 use crate::io::{clock, entropy};
 use crate::transport::{Reader, Writer};
@@ -124,27 +125,30 @@ impl Session {
         }
     }
 
-    /// Handles a SASL request. Returns `None` for a request that the core answers.
+    /// Handles a SASL request. Returns `None` for a request that the core answers. An error closes the connection without a response.
     pub(crate) async fn on_request(
         &mut self,
         body: &Body,
         version: i16,
         policy: &Policy,
-    ) -> Option<Outcome> {
-        let sasl = self.sasl.clone()?;
+    ) -> io::Result<Option<Outcome>> {
+        let Some(sasl) = self.sasl.clone() else {
+            return Ok(None);
+        };
         let outcome = match body {
             // As in Kafka, only a session that expires can be renewed.
-            _ if self.login_limit().is_none() && self.expires.is_none() => return None,
+            _ if self.login_limit().is_none() && self.expires.is_none() => return Ok(None),
             Body::SaslHandshake(request) => self.handshake(&sasl, &request.mechanism, version),
             Body::SaslAuthenticate(request) if self.login_limit().is_some() => {
+                await_signing_key(&sasl, &request.auth_bytes).await?;
                 self.authenticate(&sasl, &request.auth_bytes, policy)
             }
-            _ => return None,
+            _ => return Ok(None),
         };
         if outcome.1.is_some() {
             clock::sleep(sasl.failure_delay).await;
         }
-        Some(outcome)
+        Ok(Some(outcome))
     }
 
     /// Handles a message after SaslHandshake v0. That version has no way to report an error.
@@ -154,6 +158,7 @@ impl Session {
         policy: &Policy,
     ) -> io::Result<Bytes> {
         let sasl = self.sasl.clone().ok_or(io::ErrorKind::Unsupported)?;
+        await_signing_key(&sasl, message).await?;
         let result = self.step(&sasl, message, policy);
         if result.is_err() {
             clock::sleep(sasl.failure_delay).await;

@@ -38,7 +38,7 @@ pub(super) async fn find_store(settings: &Settings, image: &Image) -> io::Result
         }
         return Ok(None);
     }
-    let store = Store::open(&settings.remote.location).map_err(store_error)?;
+    let store = settings.open_store().map_err(store_error)?;
     if let Some(marker) = image.store_marker() {
         let listed = store.list(marker.trim_end_matches(|c| c != '/')).await;
         if !listed
@@ -152,7 +152,7 @@ pub(super) async fn has_ignored_store(
     let Some(former) = former.cluster_id.filter(|id| is_checked && *id != joined) else {
         return Ok(false);
     };
-    let store = Store::open(&settings.remote.location)?;
+    let store = settings.open_store()?;
     let (entries, successor) = (
         store.list(&format!("{former}/")).await?,
         successor_marker(former, joined),
