@@ -148,7 +148,7 @@ class Bench:
         directory = self.directory / "minio"
         directory.mkdir()
         with contextlib.ExitStack() as stack:
-            store = stack.enter_context(minio.running(directory / "store"))
+            store = stack.enter_context(minio.Minio(directory / "store"))
             with pinned(self.broker_cores):
                 cluster = stack.enter_context(nodes.cluster(self.binary, directory, 1, store.settings()))
             node: Any = cluster.nodes[1]

@@ -4,6 +4,7 @@ bench     broker CPU per GiB over TLS beside Kafka, the cost of 10,000 ACLs, and
 requests  the memory and main-thread time of each API's largest requests, allowed and denied, on both kinds of listener
 quota     twenty consumers share one consumer_byte_rate for a minute
 rotate    three nodes with mutual TLS replace all certificates and the CA, and no produce may fail
+oauth     three nodes, the Java client and ours log in through Keycloak, which rotates its key, hangs and restarts
 jepsen    the fault harness kills, pauses and partitions three nodes that use mutual TLS between them
 fuzz      libFuzzer runs the JAAS, SASL, placeholder and mapping rule parsers and the request decoder, for ten minutes
 
@@ -22,7 +23,7 @@ from support.run import lane
 
 inside(pathlib.Path(__file__).resolve())
 from benchmarks import security as bench  # noqa: E402
-from system.security import fuzz, jepsen, quota, requests, rotate  # noqa: E402 - they need the clients' Python
+from system.security import fuzz, jepsen, oauth, quota, requests, rotate  # noqa: E402 - they need the clients' Python
 
 Figures = dict[str, object]
 
@@ -38,6 +39,7 @@ PARTS: dict[str, Callable[[argparse.Namespace, pathlib.Path], Figures]] = {
     "requests": lambda given, directory: requests.run(program(given.binary), directory, given.api),
     "quota": lambda given, directory: quota.run(program(given.binary), directory),
     "rotate": lambda given, directory: rotate.run(program(given.binary), directory),
+    "oauth": lambda given, directory: oauth.run(program(given.binary), directory),
     "jepsen": lambda given, directory: jepsen.run(program(given.binary), program(given.harness, "highwater-jepsen"), directory),
     "fuzz": lambda given, directory: dict(fuzz.fuzz()),
 }

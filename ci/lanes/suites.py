@@ -3,6 +3,7 @@
 Each suite is run as it is published, but for the patches in ci/system/client_suites, against a node of its own.
 ci/system/client_suites/expected names the tests that Apache Kafka 4.3.1 passes each time, with
 the seconds that they take and what they need; ci/system/client_suites/excused.tsv those that may fail, and why.
+A test that passes only on a retry fails the lane, unless ci/system/client_suites/flaky.tsv has its failure and the cause.
 """
 import argparse
 import dataclasses
@@ -96,7 +97,7 @@ def expected(name, only, features):
 
 
 def attempt(name, tests, excused, make):
-    """Runs tests of a suite against a fresh broker; returns why each failed, or an empty text, and the names of those that passed only at the second try."""
+    """Runs tests of a suite against a fresh broker; returns why each failed, or an empty text, and the first failure of those that passed a retry."""
     suite, logs = SUITES[name], pathlib.Path(tempfile.gettempdir(), "highwater-suites", name)
     shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True)
@@ -112,16 +113,21 @@ def attempt(name, tests, excused, make):
     broker = make(logs, suite)
     broker.start()
     try:
-        verdicts = job.run(jobs(tests), logs, suite.side_by_side)
+        verdicts = first = job.run(jobs(tests), logs, suite.side_by_side)
         # They measure time, and the machine does other work: what fails twice, the second time alone, is the broker's fault.
         again = [test for test in tests if verdicts[test.name] and test.name not in excused]
         if 0 < len(again) <= 10:
             say(f"{name}: once more {', '.join(test.name for test in again)}")
-            verdicts |= job.run(jobs(again), logs / "again", 1)
+            verdicts = first | job.run(jobs(again), logs / "again", 1)
     finally:
         broker.close()
         shutil.rmtree(broker.data)
-    return verdicts, [test.name for test in again if not verdicts[test.name]]
+    return verdicts, {test.name: first[test.name] for test in again if not verdicts[test.name]}
+
+
+def known_cause(table: str, test: str, fault: str) -> str | None:
+    """Returns why a test may fail in this way and then pass a retry."""
+    return next((cause for *key, pattern, cause in rows(UPSTREAM / "flaky.tsv")[1:] if key == [table, test] and re.search(pattern, fault)), None)
 
 
 def highwater(binary):
@@ -160,6 +166,11 @@ def suites(names, only, features, release, binary):
             if fault:
                 faults.append(f"{name} {test}: {fault}")
         figures[name] = f"{sum(not fault for fault in verdicts.values())}/{len(tests)}"
+        for test, fault in late.items():
+            cause = known_cause(SUITES[name].table, test, fault)
+            say(f"{name} {test} passed only on a retry: {fault}; cause: {cause or 'unknown'}")
+            if not cause and not release:
+                faults.append(f"{name} {test}: passed only on a retry, after: {fault}. Fix the cause, or add it to flaky.tsv")
         retried += [f"{name}/{test}" for test in late]
     if not figures:
         raise Failed("no test has such a name")

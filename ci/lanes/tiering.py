@@ -1,11 +1,12 @@
-"""Tiered storage on real nodes, with a real S3 server: tiering [PART ...] [--binary FILE].
+"""Tiered storage on real nodes, with real object stores: tiering [PART ...] [--binary FILE].
 
 s3      librdkafka and the Java client write and read through three nodes and MinIO, while brokers and the store are killed
+azure   the same with Azurite over HTTPS, and an object in the archive tier
 jepsen  the fault harness kills, pauses, partitions and replaces three nodes whose topics are tiered
 upgrade three nodes of 0.2.0, and then of the last release, with objects in a directory, are upgraded one by one under load
 bench   reading 2 GB from MinIO beside a plain download, and from a directory beside Kafka; fails if a target is missed
 
-Without a part, all of them run. MinIO is installed with micromamba. The data goes to TMPDIR, and takes up to 6 GB.
+Without a part, all of them run. MinIO is installed with micromamba, and Azurite with npm. The data goes to TMPDIR, and takes up to 6 GB.
 """
 import argparse
 import functools
@@ -14,12 +15,14 @@ import tempfile
 from collections.abc import Callable
 
 from support import cargo
+from support.azurite import Azurite
 from support.cache import inside
+from support.minio import Minio
 from support.run import lane
 
 inside(pathlib.Path(__file__).resolve())
 from benchmarks import tiering as bench  # noqa: E402
-from system.tiering import jepsen, s3, upgrade  # noqa: E402 - they need the clients' Python
+from system.tiering import jepsen, stores, upgrade  # noqa: E402 - they need the clients' Python
 
 Figures = dict[str, object]
 
@@ -31,7 +34,9 @@ def program(given: pathlib.Path | None, name: str = "highwater") -> pathlib.Path
 
 # A part gets the command line and an empty directory.
 PARTS: dict[str, Callable[[argparse.Namespace, pathlib.Path], Figures]] = {
-    "s3": lambda given, directory: s3.run(program(given.binary), directory),
+    "s3": lambda given, directory: stores.run(program(given.binary), directory, Minio),
+    "azure": lambda given, directory: {f"azure_{name}": value
+                                       for name, value in stores.run(program(given.binary), directory, Azurite).items()},
     "jepsen": lambda given, directory: jepsen.run(program(given.binary), program(given.harness, "highwater-jepsen"), directory),
     "upgrade": lambda given, directory: upgrade.run(given.released, program(given.binary), directory),
     "bench": lambda given, directory: bench.run(program(given.binary), directory, given.scale, given.work, given.shared_cores),

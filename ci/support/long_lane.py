@@ -66,7 +66,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
     "security": security,
-    "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen"), ("tiering", "upgrade")],
+    "tiering": lambda: [("tiering", "s3"), ("tiering", "azure"), ("tiering", "jepsen"), ("tiering", "upgrade")],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
     "services": lambda: [("services", "--bugs"), ("services", "--correct"), ("services", "--correct", "--busy", "--first-seed", "11"),
                          ("shop",)],

@@ -1,74 +1,42 @@
 """A real S3 server on loopback (MinIO from conda-forge), and a minimal client for it."""
 import contextlib
-import dataclasses
 import hashlib
 import hmac
 import http.client
 import pathlib
-import subprocess
+import re
 import time
 import urllib.parse
-from collections.abc import Iterator
 from xml.etree import ElementTree
 
 from support.cache import conda_program
-from support.node import HOST, eventually, steady_port
+from support.node import HOST
+from support.object_store import BUCKET, Object, ObjectStore
 from support.run import Failed
 
 VERSION = "2025.01.20.14.49.07"
-BUCKET, REGION, KEY_ID, SECRET = "history", "us-east-1", "test-key", "test-secret"
+REGION, KEY_ID, SECRET = "us-east-1", "test-key", "test-secret"
 
 
 def program() -> pathlib.Path:
     return conda_program("minio", "minio-server", VERSION)
 
 
-@dataclasses.dataclass(frozen=True)
-class Object:
-    key: str
-    size: int
-    is_multipart: bool
+class Minio(ObjectStore):
+    wrong_key_code = "SignatureDoesNotMatch"
 
-
-class Minio:
-    """A server with one bucket. It keeps its port and its objects across restarts."""
-
-    process: subprocess.Popen[bytes]
-
-    def __init__(self, directory: pathlib.Path) -> None:
-        self.directory, self.port = directory, steady_port()
-        self.address = f"{HOST}:{self.port}"
-
-    def settings(self) -> dict[str, str]:
-        """Returns the settings with which a node uses the bucket."""
-        values = {"url": f"s3://{BUCKET}/tiered", "endpoint": f"http://{self.address}", "region": REGION,
-                  "access.key.id": KEY_ID, "secret.access.key": SECRET}
-        return {f"remote.log.storage.{key}": value for key, value in values.items()}
+    def location(self) -> dict[str, str]:
+        return {"url": f"s3://{BUCKET}/tiered", "endpoint": f"http://{self.address}", "region": REGION,
+                "access.key.id": KEY_ID, "secret.access.key": SECRET}
 
     def start(self) -> None:
-        is_new = not self.directory.exists()
-        self.directory.mkdir(exist_ok=True)
-        environment = {"HOME": str(self.directory), "MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off",
+        environment = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off",
                        "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_PROMETHEUS_AUTH_TYPE": "public"}
-        with open(self.directory / "log", "ab") as log:
-            self.process = subprocess.Popen([program(), "server", self.directory / "data", "--address", self.address],
-                                            env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        eventually("MinIO is ready", self.is_ready, 60, 0.1)
-        if is_new:
-            self.call("PUT", f"/{BUCKET}")
+        self.launch([program(), "server", self.directory / "data", "--address", self.address], environment,
+                    lambda: self.call("GET", "/minio/health/cluster", is_signed=False))
 
-    def is_ready(self) -> bool:
-        if self.process.poll() is not None:
-            raise Failed(f"MinIO exited:\n{(self.directory / 'log').read_text()[-2000:]}")
-        try:
-            self.call("GET", "/minio/health/cluster", is_signed=False)
-        except (OSError, Failed):
-            return False
-        return True
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
+    def create_bucket(self) -> None:
+        self.call("PUT", f"/{BUCKET}")
 
     def connect(self) -> contextlib.closing[http.client.HTTPConnection]:
         return contextlib.closing(http.client.HTTPConnection(HOST, self.port, timeout=60))
@@ -89,7 +57,7 @@ class Minio:
         path = urllib.parse.quote(path)
         connection.request(method, f"{path}?{query}", headers=self.signature(method, path, query) if is_signed else {})
         response = connection.getresponse()
-        if response.status != 200:
+        if response.status not in (200, 204):
             raise Failed(f"MinIO answered {method} {path} with {response.status}: {response.read()[:500]!r}")
         return response
 
@@ -97,9 +65,8 @@ class Minio:
         with self.connect() as connection:
             return self.send(connection, method, path, query, is_signed).read()
 
-    def objects(self) -> list[Object]:
-        """Returns all objects but the clusters' markers."""
-        return [entry for entry in self.list_all() if "/markers/" not in entry.key]
+    def delete(self, key: str) -> None:
+        self.call("DELETE", f"/{BUCKET}/{key}")
 
     def list_all(self) -> list[Object]:
         listing = ElementTree.fromstring(self.call("GET", f"/{BUCKET}", "list-type=2"))
@@ -123,13 +90,5 @@ class Minio:
         """Returns the server's own counts of S3 requests and bytes, in Prometheus format."""
         return self.call("GET", "/minio/metrics/v3/api/requests", is_signed=False).decode()
 
-
-@contextlib.contextmanager
-def running(directory: pathlib.Path) -> Iterator[Minio]:
-    store = Minio(directory)
-    try:
-        store.start()
-        yield store
-    finally:
-        if hasattr(store, "process"):
-            store.kill()
+    def sent_bytes(self) -> float:
+        return sum(map(float, re.findall(r"^minio_api_requests_traffic_sent_bytes_total\S* (\S+)", self.metrics(), re.M)))

@@ -1,19 +1,21 @@
-"""Three nodes keep their history in MinIO while brokers and the store are killed. Real clients must read every record back."""
+"""Three nodes keep their history in an object store while brokers and the store fail. Real clients must read every record back."""
 import concurrent.futures
 import functools
 import pathlib
 import shutil
 import signal
+import subprocess
 import time
 from collections.abc import Callable
 from typing import Any
 
 from confluent_kafka import TopicPartition
 
-from support import kafka, minio
+from support import kafka
+from support.azurite import Azurite
 from support.cluster import Cluster, Member
-from support.minio import Minio
 from support.node import eventually
+from support.object_store import Object, ObjectStore
 from support.run import say
 from system.tiering import clients, nodes
 from system.tiering.clients import Record, Writer
@@ -25,7 +27,6 @@ SEGMENT_BYTES = 9 * MIB
 SETTINGS = {"auto.leader.rebalance.enable": "false", "remote.log.sweep.interval.ms": "2000", "min.insync.replicas": "2",
             "remote.log.delete.delay.ms": "0",
             "transaction.state.log.num.partitions": "3"}
-SENT_BYTES = "minio_api_requests_traffic_sent_bytes_total"
 
 Partition = tuple[str, int]
 
@@ -41,7 +42,7 @@ def reports_outage(node: Member) -> bool:
 
 
 class Scenario:
-    def __init__(self, binary: pathlib.Path, store: Minio, cluster: Cluster, writers: list[Writer]) -> None:
+    def __init__(self, binary: pathlib.Path, store: ObjectStore, cluster: Cluster, writers: list[Writer]) -> None:
         self.binary, self.store, self.cluster, self.writers = binary, store, cluster, writers
         self.nodes: list[Member] = list(cluster.nodes.values())
         self.partitions = [(writer.topic, partition) for writer in writers for partition in range(writer.partitions)]
@@ -95,7 +96,7 @@ class Scenario:
 
     def kill_store(self) -> None:
         say("killing the store")
-        self.store.kill()
+        self.store.interrupt()
         active, writer = self.active_segments(), self.writers[0]
         with concurrent.futures.ThreadPoolExecutor() as pool:
             # Nothing has read the history yet, so no node has it in its cache.
@@ -129,10 +130,10 @@ class Scenario:
         victim.kill()
         shutil.rmtree(victim.data)
         wait("the node has left all ISRs", lambda: all(victim.number not in row["in_sync"] for row in self.describe().values()))
-        logged, sent, began = len(victim.said()), nodes.total(self.store.metrics(), SENT_BYTES), time.monotonic()
+        logged, sent, began = len(victim.said()), self.store.sent_bytes(), time.monotonic()
         victim.start()
         self.wait_until_in_sync()
-        seconds, downloaded = time.monotonic() - began, nodes.total(self.store.metrics(), SENT_BYTES) - sent
+        seconds, downloaded = time.monotonic() - began, self.store.sent_bytes() - sent
         copied = sum(file.stat().st_size for topic, number in self.partitions for file in victim.data.glob(f"{topic}-{number}/*.log"))
         history = sum(row["remote_bytes"] for row in self.describe().values())
         for topic, number in self.partitions:
@@ -193,7 +194,7 @@ class Scenario:
                               "--topic-partitions", f"{topic}:{partition}", "--time", when).strip()
             require(line == f"{topic}:{partition}:{offset}", f"Java got {line!r} for the time {when}, not offset {offset}")
 
-    def delete(self, topic: str, kept: set[minio.Object]) -> None:
+    def delete(self, topic: str, kept: set[Object]) -> None:
         self.cli("topics", "delete", topic)
         wait(f"the objects of {topic} are deleted", lambda: set(self.store.objects()) <= kept)
         require(set(self.store.objects()) == kept, f"deleting {topic} deleted objects that are not its own")
@@ -209,18 +210,40 @@ class Scenario:
         self.delete(writer.topic, source)
 
 
-def check_wrong_credentials(binary: pathlib.Path, directory: pathlib.Path, store: Minio) -> None:
-    secret = "not-the-secret"
+def check_wrong_credentials(binary: pathlib.Path, directory: pathlib.Path, store: ObjectStore) -> None:
+    secret = "NotTheSecret"
     with nodes.cluster(binary, directory, 1, store.settings() | {"remote.log.storage.secret.access.key": secret}) as cluster:
         node = cluster.nodes[1]
-        node.says("remote_store_failed", '"denied"', "SignatureDoesNotMatch")
+        node.says("remote_store_failed", '"denied"', store.wrong_key_code)
         require(metric(node, "highwater_remote_errors_total", cause="denied"), "the metrics do not show the wrong credentials")
         require("remote_store_ready" not in node.said(), "a node with wrong credentials reports that the store is ready")
         require(secret not in node.said(), "the node has logged its secret key")
 
 
-def run(binary: pathlib.Path, directory: pathlib.Path) -> dict[str, object]:
-    with minio.running(directory / "minio") as store:
+def check_archive(binary: pathlib.Path, directory: pathlib.Path, store: Azurite) -> None:
+    """Health must name an archived object's cause, and the consumer must get its records once it is rehydrated."""
+    with nodes.cluster(binary, directory, 1, store.settings()) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = clients.Idempotent(cluster.address)
+        scenario = Scenario(binary, store, cluster, [writer])
+        scenario.create_topics()
+        with clients.writing([writer]):
+            scenario.wait_until_remote(dict.fromkeys(scenario.partitions, 0))
+
+        def health() -> subprocess.CompletedProcess[bytes]:
+            return subprocess.run(nodes.command(binary, cluster.address, "cluster", "health"), capture_output=True, timeout=120)
+
+        key = store.objects()[0].key
+        store.set_tier(key, "Archive")
+        reading = pool.submit(clients.read, cluster.address, writer)
+        wait("health fails with the cause", lambda: (done := health()).returncode and b"archived" in done.stdout)
+        store.set_tier(key, "Hot")
+        for records, expected in zip(reading.result(), writer.expected, strict=True):
+            clients.compare("the consumer of an archived object", [record.number for record in records], expected)
+        wait("health passes", lambda: not health().returncode)
+
+
+def run(binary: pathlib.Path, directory: pathlib.Path, server: type[ObjectStore]) -> dict[str, object]:
+    with server(directory / "store") as store:
         check_wrong_credentials(binary, directory / "denied", store)
         with nodes.cluster(binary, directory / "old", 3, store.settings() | SETTINGS) as cluster:
             writers: list[Writer] = [kind(cluster.address) for kind in (clients.Idempotent, clients.Transactional, clients.Java)]
@@ -242,9 +265,11 @@ def run(binary: pathlib.Path, directory: pathlib.Path) -> dict[str, object]:
                     new.restore(writer)
             # As the docs say once a reader is gone.
             for marker in (entry for entry in store.list_all() if "/markers/reader." in entry.key):
-                store.call("DELETE", f"/{minio.BUCKET}/{marker.key}")
+                store.delete(marker.key)
             cluster.start()
             for writer in writers:
                 old.delete(writer.topic, {entry for entry in store.objects() if f"/{writer.topic}." not in entry.key})
         require(not store.objects(), f"all topics are deleted, but the bucket has {store.objects()}")
+        if isinstance(store, Azurite):
+            check_archive(binary, directory / "archive", store)
     return {"records": sum(len(numbers) for writer in writers for numbers in writer.expected), **old.figures}
