@@ -8,6 +8,7 @@ import ipaddress
 import json
 import pathlib
 import secrets
+import ssl
 import subprocess
 import threading
 import time
@@ -161,6 +162,8 @@ class Issuer:
     def __init__(self, directory: pathlib.Path, key_id: str = "key-1", issuer: str = "test-issuer", audience: str = "kafka") -> None:
         directory.mkdir(parents=True, exist_ok=True)
         self.key_id, self.issuer, self.audience = key_id, issuer, audience
+        # While serving, this many further requests get a 503.
+        self.failures = 0
         self.key, self.jwks = directory / f"{key_id}.key", directory / f"{key_id}.jwks.json"
         _generate_key(self.key, "rsa")
         modulus = bytes.fromhex(_run("openssl", "rsa", "-in", self.key, "-noout", "-modulus").decode().partition("=")[2])
@@ -176,8 +179,8 @@ class Issuer:
         return f"{signed}.{_base64url(_run('openssl', 'dgst', '-sha256', '-sign', self.key, stdin=signed.encode()))}"
 
     @contextlib.contextmanager
-    def serve(self, clients: Mapping[str, str]) -> Iterator[str]:
-        """Serves `GET /jwks` and `POST /token` on loopback, and yields the base URL.
+    def serve(self, clients: Mapping[str, str], identity: Identity | None = None, seconds: int = 3600) -> Iterator[str]:
+        """Serves `GET /jwks` and `POST /token` on loopback, and yields the base URL. With an identity, it uses HTTPS.
 
         `clients` maps client ids to secrets, for the client credentials grant. A token's subject is the client id.
         """
@@ -185,6 +188,8 @@ class Issuer:
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def respond(self, status: int, body: object) -> None:
+                if issuer.failures:
+                    issuer.failures, status, body = issuer.failures - 1, 503, {}
                 data = json.dumps(body).encode()
                 self.send_response(status)
                 self.send_header("Content-Type", "application/json")
@@ -206,7 +211,7 @@ class Issuer:
                 if self.path != "/token":
                     self.respond(404, {})
                 elif client in clients and clients[client] == secret:
-                    self.respond(200, {"access_token": issuer.token(client), "token_type": "Bearer", "expires_in": 3600})
+                    self.respond(200, {"access_token": issuer.token(client, seconds), "token_type": "Bearer", "expires_in": seconds})
                 else:
                     self.respond(401, {"error": "invalid_client"})
 
@@ -214,8 +219,12 @@ class Issuer:
                 pass
 
         with http.server.ThreadingHTTPServer((HOST, 0), Handler) as server:
+            if identity:
+                context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+                context.load_cert_chain(identity.cert, identity.key)
+                server.socket = context.wrap_socket(server.socket, server_side=True)
             threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
             try:
-                yield f"http://{HOST}:{server.server_port}"
+                yield f"{'https' if identity else 'http'}://{HOST}:{server.server_port}"
             finally:
                 server.shutdown()

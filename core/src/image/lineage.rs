@@ -402,6 +402,18 @@ mod tests {
         );
         // The copy has not reached the store.
         assert!(is_fork(&copy, &[first]));
+        // The marker without a broker's id may be from an earlier run of the same history.
+        let later = Marker::History(apply(&mut original, 9, 1), Some(BrokerId(2)));
+        for (marker, is_fork) in [
+            (Marker::History(second, None), false),
+            (Marker::History(other, Some(BrokerId(3))), true),
+        ] {
+            let keys = [later, marker].map(|marker| marker.key(Uuid([1; 16])));
+            assert_eq!(
+                backup.fork_among(keys.iter().map(String::as_str)).is_some(),
+                is_fork
+            );
+        }
     }
 
     #[test]

@@ -300,6 +300,46 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg(feature = "tls")]
+    fn a_token_outlasts_its_source_and_is_sent_with_the_extensions() {
+        let file = std::env::temp_dir().join(format!("highwater-token-{}", std::process::id()));
+        let load = |options: &str| {
+            let module = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
+            let pairs = [
+                ("sasl.mechanism".into(), "OAUTHBEARER".into()),
+                (
+                    "sasl.oauthbearer.token.endpoint.url".into(),
+                    format!("file:{}", file.display()),
+                ),
+                (jaas::INLINE.into(), format!("{module} required {options};")),
+            ];
+            Login::load(&Keys::new(&pairs.into()), "sasl.mechanism")
+        };
+        assert!(load("extension_auth=x").is_err() && load("extension_a=\"\x01\"").is_err());
+        let login = Arc::new(load("extension_a=x extension_b=y").unwrap());
+        let attempt = |token: &str, is_accepted: bool| {
+            let mut attempt = Arc::clone(&login)
+                .begin(&Default::default(), [0; 16], 0)
+                .unwrap();
+            assert_eq!(
+                attempt.message().unwrap(),
+                format!("n,,\x01auth=Bearer {token}\x01a=x\x01b=y\x01\x01")
+            );
+            if is_accepted {
+                attempt.on_response(&Default::default()).unwrap();
+            }
+        };
+        for token in ["old", "new"] {
+            std::fs::write(&file, token).unwrap();
+            attempt(token, true);
+        }
+        std::fs::remove_file(&file).unwrap();
+        attempt("new", false);
+        attempt("old", true);
+        attempt("old", true);
+    }
+
+    #[test]
     fn the_proof_is_that_of_rfc_7677() {
         let server_first = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
         let first = ("n=user,r=rOprNGfwEbeRWgbNEkqO", "rOprNGfwEbeRWgbNEkqO");
