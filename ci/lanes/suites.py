@@ -127,7 +127,8 @@ def attempt(name, tests, excused, make):
 
 def known_cause(table: str, test: str, fault: str) -> str | None:
     """Returns why a test may fail in this way and then pass a retry."""
-    return next((cause for *key, pattern, cause in rows(UPSTREAM / "flaky.tsv")[1:] if key == [table, test] and re.search(pattern, fault)), None)
+    known = rows(UPSTREAM / "flaky.tsv")[1:]
+    return next((cause for suite, prefix, text, cause in known if suite == table and test.startswith(prefix) and text in fault), None)
 
 
 def highwater(binary):

@@ -88,6 +88,8 @@ def one(test, shared, arguments):
         passed = re.search(rf"\[ [^\n]*{re.escape(part)}[^\n]*: PASS", text) if part else f"Test {entry} PASSED" in text
         if code == 0 and passed:
             return {test.name: ""}
+        if code is None and "Disposing consumers" in text:
+            return {test.name: "hangs while it disposes of its consumers"}
         fault = re.search(r'### Test "[^\n]*\n([^\n]+)|(Test \S+ .*timed out[^\n]*)|(Assertion[^\n]*failed[^\n]*)', text)
         return {test.name: re.sub(r"\x1b\[[0-9;]*m", "", next(filter(None, fault.groups())))} if fault else {}
 
