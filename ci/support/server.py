@@ -1,6 +1,8 @@
 """A third party's server on loopback."""
 import contextlib
+import os
 import pathlib
+import signal
 import subprocess
 from collections.abc import Callable, Mapping, Sequence
 
@@ -23,7 +25,7 @@ class Server:
         name = type(self).__name__
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(list(map(str, command)), env={"HOME": str(self.directory), **variables}, cwd=self.directory,
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
 
         def is_ready() -> bool:
             if self.process.poll() is not None:
@@ -35,11 +37,16 @@ class Server:
 
         eventually(f"{name} is ready", is_ready, 300, 0.1)
 
+    def send_signal(self, number: int) -> None:
+        """Also reaches a server that a script has started."""
+        if self.process.poll() is None:
+            os.killpg(self.process.pid, number)
+
     def stop(self) -> None:
         self.process.terminate()
         self.process.wait(120)
 
     def kill(self) -> None:
         if hasattr(self, "process"):
-            self.process.kill()
+            self.send_signal(signal.SIGKILL)
             self.process.wait()

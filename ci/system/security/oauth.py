@@ -101,8 +101,8 @@ class Scenario:
         """Repeats an outage until one has fallen on a refresh of each node."""
         for _ in range(5):
             say(f"the provider hangs for {SHORT_OUTAGE_S} s")
-            self.provider.process.send_signal(signal.SIGSTOP)
-            resume = threading.Timer(SHORT_OUTAGE_S, self.provider.process.send_signal, [signal.SIGCONT])
+            self.provider.send_signal(signal.SIGSTOP)
+            resume = threading.Timer(SHORT_OUTAGE_S, self.provider.send_signal, [signal.SIGCONT])
             resume.start()
             self.commit_for(SHORT_OUTAGE_S + LIFETIME_S / 4 + 5)
             if all(self.count("token_refresh_recovered")):

@@ -84,12 +84,12 @@ class Scenario:
         """Kills a leader during an upload. The store is paused until then, so it receives that request late."""
         victim = self.leader((topic, 0))
         say(f"killing node {victim.number} while it uploads {topic}-0")
-        self.store.process.send_signal(signal.SIGSTOP)
+        self.store.send_signal(signal.SIGSTOP)
         active = local_segments(victim.data, topic, 0)[-1]
         wait("the leader seals a segment that it cannot upload", lambda: local_segments(victim.data, topic, 0)[-1] > active
              and metric(victim, "highwater_partition_upload_lag_bytes", topic=topic, partition="0"))
         victim.kill()
-        self.store.process.send_signal(signal.SIGCONT)
+        self.store.send_signal(signal.SIGCONT)
         self.wait_until_remote({(topic, 0): active})
         victim.start()
         self.wait_until_in_sync()
@@ -204,6 +204,7 @@ class Scenario:
         say(f"restoring {writer.topic} into a new cluster")
         source = set(self.store.objects())
         self.cli("topics", "restore", writer.topic, "--server-config", self.nodes[0].data.with_suffix(".properties"))
+        wait("the source has the reader's marker", lambda: any("/markers/reader." in entry.key for entry in self.store.list_all()))
         self.check_records(writer)
         self.cli("perf", "produce", writer.topic, "--rate", 1000, "--warmup", "0s", "--duration", "1s")
         wait("the new cluster uploads the new records", lambda: set(self.store.objects()) > source)
