@@ -452,13 +452,20 @@ fn convert(error: object_store::Error) -> io::Error {
     if !text.contains(&cause) {
         text = format!("{text}: {cause}");
     }
+    if ARCHIVED.iter().any(|code| text.contains(code)) {
+        // The outermost text would blame the credentials.
+        let request = std::error::Error::source(&error).map_or(text, ToString::to_string);
+        return io::Error::new(
+            ErrorKind::ResourceBusy,
+            format!("the object is in an archive tier: {request}"),
+        );
+    }
     // Listings and multipart uploads report the status only as text.
     let kind = match (
         &error,
         root.and_then(|root| root.downcast_ref::<io::Error>())
             .map(io::Error::kind),
     ) {
-        _ if ARCHIVED.iter().any(|code| text.contains(code)) => ErrorKind::ResourceBusy,
         (object_store::Error::NotFound { .. }, _) => ErrorKind::NotFound,
         (
             object_store::Error::PermissionDenied { .. }

@@ -16,6 +16,8 @@ use super::credentials::LastGood;
 use super::http::Connector;
 
 type Variables = Vec<(String, String)>;
+type Build =
+    fn(&Location, &str, Variables, RetryConfig, Connector) -> io::Result<Arc<dyn ObjectStore>>;
 
 /// Ten concurrent parts of 8 MiB fit into this at 140 kB/s.
 const REQUEST_TIMEOUT: &str = "10m";
@@ -30,10 +32,7 @@ pub(super) fn connect(
     let prefix = object_store::path::Path::parse(prefix)
         .map_err(invalid)?
         .to_string();
-    let (build, variable_prefix): (
-        fn(&Location, &str, Variables, RetryConfig, Connector) -> _,
-        _,
-    ) = match scheme {
+    let (build, variable_prefix): (Build, _) = match scheme {
         _ if bucket.is_empty()
             || !bucket
                 .chars()
