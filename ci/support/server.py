@@ -25,7 +25,7 @@ class Server:
         name = type(self).__name__
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(list(map(str, command)), env={"HOME": str(self.directory), **variables}, cwd=self.directory,
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
         def is_ready() -> bool:
             if self.process.poll() is not None:
