@@ -109,6 +109,8 @@ class Scenario:
             for records, expected in zip(reading.result(), writer.expected, strict=True):
                 clients.compare("the consumer that waited for the store", [record.number for record in records], expected[:len(records)])
         self.wait_until_remote(active)
+        wait("the uploads have caught up", lambda: all(
+            len(local_segments(node.data, *partition)) <= 2 for node in self.nodes for partition in self.partitions))
 
     def check_outage(self, active: dict[Partition, int]) -> None:
         wait("every replica gets two more segments", lambda: all(
