@@ -253,13 +253,18 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
     settings
 }
 
-/// Returns true if the value is empty, or is Kafka's default for the key.
+/// Returns true if the value is empty, or is the default for the key.
 pub(super) fn is_default(key: &str, value: &str) -> bool {
     let value = value.replace(' ', "");
-    let mut defaults = DEFAULTS
+    let defaults = DEFAULTS
         .lines()
         .filter_map(|line| line.strip_prefix(key)?.strip_prefix(' ')?.split_once(' '));
-    value.is_empty() || defaults.any(|(_, default)| default.eq_ignore_ascii_case(&value))
+    let ours = OURS
+        .iter()
+        .filter(|(name, ..)| *name == key)
+        .map(|(.., default)| *default);
+    let mut defaults = defaults.map(|(_, default)| default).chain(ours);
+    value.is_empty() || defaults.any(|default| default.eq_ignore_ascii_case(&value))
 }
 
 /// Returns true if Kafka's type of the key is LONG.

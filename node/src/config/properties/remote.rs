@@ -47,11 +47,15 @@ pub(super) fn settings(
     if is_local && !to.is_standalone() {
         warnings.push(format!("{URL} names a directory: every broker must see the same files there, or it cannot read what the others have uploaded"));
     }
-    if has_url && text("remote.log.storage.ssl.truststore.location").is_some() {
+    let [trust_store, details @ ..] = ["location", "password", "type"]
+        .map(|part| format!("remote.log.storage.ssl.truststore.{part}"));
+    if text(&trust_store).is_some() {
         let mut own = pairs.clone();
         own.retain(|key, _| super::keys::is_known(key));
         let keys = Keys::with_prefix(&own, "remote.log.storage.");
         to.security.store = Some(Arc::new(Tls::load(&keys, Role::Client)?));
+    } else if let Some(key) = details.iter().find(|key| text(key).is_some()) {
+        return error(format!("{key} needs {trust_store}"));
     }
     let config = &mut to.config;
     config.has_remote_storage = has_url;
