@@ -91,4 +91,4 @@ class Minio(ObjectStore):
         return self.call("GET", "/minio/metrics/v3/api/requests", is_signed=False).decode()
 
     def sent_bytes(self) -> float:
-        return sum(map(float, re.findall(r"^minio_api_requests_traffic_sent_bytes_total\S* (\S+)", self.metrics(), re.M)))
+        return sum(map(float, re.findall(r"^minio_api_requests_traffic_sent_bytes\S* (\S+)", self.metrics(), re.M)))
