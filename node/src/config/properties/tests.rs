@@ -134,7 +134,7 @@ fn the_table_has_each_key_once() {
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 209);
+    assert_eq!(table.iter().filter(understood).count(), 213);
 }
 
 #[test]
