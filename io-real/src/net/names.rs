@@ -2,14 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 /// Beyond this many names, a new one replaces another.
 const MAX_NAMES: usize = 4096;
 
 /// EAI_AGAIN in glibc and in musl. The standard library keeps only the text.
 const TEMPORARY: [&str; 2] = ["Temporary failure in name resolution", "Try again"];
+
+/// How long a lookup of a known name may take. The resolver waits longer for a silent server than callers wait for a connection.
+const MAX_WAIT: Duration = Duration::from_secs(2);
 
 type Known = BTreeMap<String, Vec<SocketAddr>>;
 
@@ -18,9 +22,19 @@ pub(super) async fn look_up(address: &str) -> io::Result<Vec<SocketAddr>> {
     if let Ok(literal) = address.parse() {
         return Ok(vec![literal]);
     }
-    let found = tokio::net::lookup_host(address).await.map(Vec::from_iter);
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    or_last_known(&mut known, address, found)
+    let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let (last, name) = (known().get(address).cloned(), address.to_owned());
+    // A slow answer still serves the next caller.
+    let lookup = tokio::task::spawn_blocking(move || {
+        let found = name.to_socket_addrs().map(Vec::from_iter);
+        or_last_known(&mut known(), &name, found)
+    });
+    match last {
+        Some(last) => tokio::time::timeout(MAX_WAIT, lookup)
+            .await
+            .unwrap_or(Ok(Ok(last)))?,
+        None => lookup.await?,
+    }
 }
 
 /// A name that no longer exists is forgotten, because another host may get its address.

@@ -21,8 +21,9 @@ pub(super) struct LastGood<C> {
 
 struct Cached<C> {
     credential: Arc<C>,
-    /// The first and the latest failure since the source returned it.
-    failed: Option<(Instant, Instant)>,
+    /// When the source last returned it. It was valid for the margin then.
+    returned_at: Instant,
+    failed_at: Option<Instant>,
 }
 
 impl<C: Send + Sync + 'static> LastGood<C> {
@@ -35,10 +36,7 @@ impl<C: Send + Sync + 'static> LastGood<C> {
 
     fn last(&self) -> MutexGuard<'_, Option<Cached<C>>> {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        last.take_if(|last| {
-            last.failed
-                .is_some_and(|(first, _)| first.elapsed() > RENEWAL_MARGIN)
-        });
+        last.take_if(|last| last.returned_at.elapsed() > RENEWAL_MARGIN);
         last
     }
 }
@@ -56,8 +54,8 @@ impl<C: Send + Sync + 'static> CredentialProvider for LastGood<C> {
     async fn get_credential(&self) -> Result<Arc<C>> {
         if let Some(last) = &*self.last()
             && last
-                .failed
-                .is_some_and(|(_, latest)| latest.elapsed() < BACKOFF)
+                .failed_at
+                .is_some_and(|latest| latest.elapsed() < BACKOFF)
         {
             return Ok(Arc::clone(&last.credential));
         }
@@ -67,13 +65,13 @@ impl<C: Send + Sync + 'static> CredentialProvider for LastGood<C> {
                 &last
                     .insert(Cached {
                         credential,
-                        failed: None,
+                        returned_at: Instant::now(),
+                        failed_at: None,
                     })
                     .credential,
             )),
             (Err(_), Some(last)) => {
-                let now = Instant::now();
-                last.failed = Some((last.failed.map_or(now, |(first, _)| first), now));
+                last.failed_at = Some(Instant::now());
                 Ok(Arc::clone(&last.credential))
             }
             (Err(error), None) => Err(Error::Generic {

@@ -29,13 +29,16 @@ pub(super) fn extensions(keys: &Keys<'_>, entry: Option<&Entry>) -> Result<Secre
         let (Some(name), value) = (option.strip_prefix(EXTENSION), value.expose()) else {
             continue;
         };
+        // A template leaves one empty if its variable is not set.
+        if value.is_empty() {
+            continue;
+        }
         // RFC 7628, section 3.1.
         let is_name =
             !["", "auth"].contains(&name) && name.chars().all(|c| c.is_ascii_alphabetic());
-        let is_value = !value.is_empty()
-            && value
-                .chars()
-                .all(|c| c.is_ascii_graphic() || " \t\r\n".contains(c));
+        let is_value = value
+            .chars()
+            .all(|c| c.is_ascii_graphic() || " \t\r\n".contains(c));
         if !is_name || !is_value {
             let why = format!(
                 "{option:?} needs a name of letters other than auth, and a value of printable ASCII"

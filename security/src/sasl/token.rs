@@ -208,6 +208,9 @@ impl Shared {
         self.changed.notify_all();
         let (token, lifetime) = fetched.map_err(|error| state.error = Some(error)).ok()?;
         let expiry = SystemTime::now() + lifetime - EXPIRY_MARGIN.min(lifetime / 4);
+        state
+            .tokens
+            .retain(|(known, _)| known.expose() != token.expose());
         state.tokens.insert(0, (token, expiry));
         state.tokens.truncate(2);
         state.error = None;

@@ -58,8 +58,15 @@ impl<Tcp: Transport> Connector<Tcp> for TlsConnector {
             .0
             .connect_to_host(details.uri.host().unwrap_or_default())?;
         session.complete_io(&mut socket).map_err(|error| {
-            let of_tls = error.get_ref().and_then(|inner| inner.downcast_ref());
-            of_tls.map(explain).unwrap_or(error)
+            let of_tls = error
+                .get_ref()
+                .and_then(|inner| inner.downcast_ref::<rustls::Error>());
+            // An explained error is not retried, and a proxy sends this alert while it has no certificate.
+            let passing = rustls::Error::AlertReceived(rustls::AlertDescription::InternalError);
+            of_tls
+                .filter(|it| **it != passing)
+                .map(explain)
+                .unwrap_or(error)
         })?;
         let config = details.config;
         Ok(Some(TlsTransport {

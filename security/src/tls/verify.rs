@@ -94,7 +94,7 @@ pub(super) fn explain(error: &Error) -> io::Error {
             "the peer's certificate is X.509 v1: issue a v3 one"
         }
         Error::InvalidCertificate(_) if text.contains("CaUsedAsEndEntity") => {
-            "issue the peer's certificate with basicConstraints=CA:FALSE"
+            "add the peer's certificate to the trust store, or have a trusted authority issue it with basicConstraints=CA:FALSE"
         }
         Error::NoCertificatesPresented => {
             "the client needs a key store with a certificate from a trusted authority"

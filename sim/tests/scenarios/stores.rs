@@ -380,3 +380,18 @@ fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
         assert_eq!(with_id.rsplit_once('.').unwrap().0, plain);
     });
 }
+
+#[test]
+fn another_broker_writes_the_marker_for_old_releases_if_the_first_cannot() {
+    simulation().run(async |cluster| {
+        create(&cluster, &[]).await;
+        produce(&cluster, 3).await;
+        store::set_private(cluster.machine(1), true);
+        cluster.restart(1);
+        configure(&cluster, "retention.ms", "-1").await;
+        sleep(60 * SECOND).await;
+        let markers = store::objects().into_keys();
+        let markers = Vec::from_iter(markers.filter(|key| key.contains("/markers/history.")));
+        assert_eq!(markers[1].rsplit_once('.').unwrap().0, markers[0]);
+    });
+}

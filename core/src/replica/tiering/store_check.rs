@@ -25,6 +25,9 @@ use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::Uuid;
 
+/// After this many timers, the next broker writes the marker without a broker's id.
+const TIMERS_PER_WRITER: usize = 3;
+
 /// The work that waits for a check.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Waiting {
@@ -43,6 +46,8 @@ pub(super) struct StoreCheck {
     is_backing_off: bool,
     /// The latest positions of this history in the last listing: of a marker without a broker's id, and of one with an id.
     marked: [Option<Position>; 2],
+    /// The timers since the marker without a broker's id has last changed, while it lags. Its writer may be unable to use the store.
+    stale_timers: u8,
     /// The marker that the running check writes after the one without a broker's id.
     next_marker: Option<String>,
     /// The store's ids in the last listing, in order. Brokers that find none at the same time each create one.
@@ -77,6 +82,12 @@ pub(super) fn is_checked(turn: &Turn<'_>) -> bool {
 impl StoreCheck {
     pub(super) fn on_timer(&mut self) {
         (self.is_requested, self.is_backing_off) = (true, false);
+        let [plain, with_id] = self.marked.map(|at| at.map(|at| at.index));
+        self.stale_timers = if plain < with_id {
+            self.stale_timers.saturating_add(1)
+        } else {
+            0
+        };
     }
 
     pub(super) fn is_cluster_store(&self, image: &Image) -> bool {
@@ -354,10 +365,9 @@ impl StoreCheck {
     /// which of them writes the marker without an id.
     fn missing_markers(&self, image: &Image, me: BrokerId) -> impl Iterator<Item = Marker> + use<> {
         let mut brokers = (image.alive().map(|(id, _)| id)).chain(image.brokers.keys().copied());
-        let forms = [
-            (brokers.next() == Some(me), None),
-            (!image.brokers.keys().eq([&me]), Some(me)),
-        ];
+        let rank = brokers.position(|id| id == me);
+        let is_turn = rank.is_some_and(|rank| rank * TIMERS_PER_WRITER <= self.stale_timers.into());
+        let forms = [(is_turn, None), (!image.brokers.keys().eq([&me]), Some(me))];
         let position = image.position();
         (forms.into_iter().zip(self.marked))
             .filter(move |((is_writer, _), marked)| *is_writer && *marked != position)
@@ -402,7 +412,10 @@ impl StoreCheck {
                     .as_ref()
                     .is_some_and(|(latest, _)| latest.index > at.index)
         });
-        self.marked = [plain, with_id].map(|marker| marker.map(|(at, _)| at));
+        let marked = [plain, with_id].map(|marker| marker.map(|(at, _)| at));
+        if core::mem::replace(&mut self.marked, marked)[0] != marked[0] {
+            self.stale_timers = 0;
+        }
         own.into_iter()
             .flatten()
             .chain(left_over)

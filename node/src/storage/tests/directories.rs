@@ -396,6 +396,7 @@ fn a_start_finishes_removals_and_finds_all_other_folders() {
     });
 }
 
+#[cfg(simulated)]
 #[test]
 fn a_replayed_deletion_spares_a_directory_that_was_put_back() {
     for is_put_back in [false, true] {
