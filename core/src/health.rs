@@ -67,6 +67,14 @@ pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 #[doc(hidden)]
 pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 
+/// The markers of the latest commits, as `TOPIC:PARTITION:PRODUCER_ID:EPOCH`.
+#[doc(hidden)]
+pub const LAST_COMMITS: &str = "highwater.status.last.commits";
+
+/// The offsets that open transactions would commit, as `TOPIC:PARTITION:OFFSET:GROUP`. A comma in a group's name is a question mark.
+#[doc(hidden)]
+pub const PENDING_OFFSETS: &str = "highwater.status.pending.offsets";
+
 /// The ids of the nodes of another cluster that this broker or the active controller is rejecting.
 pub const FOREIGN_NODES: &str = "highwater.status.foreign.nodes";
 
@@ -86,10 +94,16 @@ const MAX_LISTED: usize = 100;
 /// A voter counts as silent if the active controller has not heard from it for this long. A standby controller reports every 500 ms.
 pub const MAX_VOTER_SILENCE_MS: i64 = 3_000;
 
+pub(crate) type Services<'a> = (
+    &'a Replicas,
+    &'a Coordinators,
+    &'a Coordinators<Transactions>,
+);
+
 /// Returns the report with this name, or `None` if there is none.
 pub(crate) fn report(
     turn: &Turn<'_>,
-    (replicas, transactions): (&Replicas, &Coordinators<Transactions>),
+    (replicas, groups, transactions): Services<'_>,
     name: &str,
 ) -> Option<Str> {
     let (image, config, evidence) = (&**turn.image, turn.config, &*turn.evidence);
@@ -168,6 +182,8 @@ pub(crate) fn report(
             entries.extend(comparable.next().map(|_| "more".into()));
             entries
         }
+        LAST_COMMITS => last_commits(transactions),
+        PENDING_OFFSETS => pending_offsets(groups),
         VERSION => [env!("CARGO_PKG_VERSION").into()].into(),
         TOPIC_COUNT => [image.topics.len().to_string()].into(),
         TRANSACTION_COUNT => {
@@ -188,6 +204,37 @@ pub(crate) fn report(
         _ => return None,
     };
     Some(entries.join(",").into())
+}
+
+fn last_commits(transactions: &Coordinators<Transactions>) -> Vec<String> {
+    let all = transactions.ready().flat_map(|one| one.state.all.values());
+    let mut commits =
+        Vec::from_iter(all.filter_map(|one| Some((one.updated.0, one.last_commit()?))));
+    commits.sort_unstable_by_key(|(updated, _)| core::cmp::Reverse(*updated));
+    fitting(
+        commits
+            .iter()
+            .flat_map(|(_, (producer, epoch, partitions))| {
+                (partitions.iter())
+                    .map(move |(topic, number)| format!("{topic}:{number}:{producer}:{epoch}"))
+            }),
+    )
+}
+
+fn pending_offsets(groups: &Coordinators) -> Vec<String> {
+    let pending = groups.ready().flat_map(|one| one.state.pending.highest());
+    fitting(pending.map(|((group, topic, number), offset)| {
+        format!("{topic}:{number}:{offset}:{}", group.replace(',', "?"))
+    }))
+}
+
+/// Returns the first entries that fit into a string in old versions of DescribeConfigs.
+fn fitting(entries: impl Iterator<Item = String>) -> Vec<String> {
+    let fits = |left: &mut usize, entry: String| {
+        *left = left.checked_sub(entry.len() + 1)?;
+        Some(entry)
+    };
+    entries.scan(i16::MAX as usize, fits).collect()
 }
 
 fn node_ids<const N: usize>(lists: [&[i32]; N]) -> Vec<String> {

@@ -87,3 +87,23 @@ fn later_objects_are_reported_only_if_they_can_be_inconsistent() {
     node.wait_for("consume plain", "later");
     wait_for_health(&node, r#""unrecovered_replicas":["txn-0-rolled-back@1"]"#);
 }
+
+#[test]
+fn a_partition_that_lacks_the_last_commit_fails_health_until_its_producer_is_fenced() {
+    let node = Node::start("lost-commit");
+    let commit = |node: &Node| {
+        node.pipe("produce t --transactional-id app", "record\n");
+        node.wait_for("transactions list --state completecommit", "app");
+    };
+    commit(&node);
+    let node = while_stopped(node, "cp -a data backup");
+    commit(&node);
+    wait_for_health(&node, HEALTHY);
+    let node = while_stopped(
+        node,
+        "for it in t-0 highwater.held; do rm -r data/$it; mv backup/$it data; done",
+    );
+    wait_for_health(&node, r#""rolled_back_producers":["app"]"#);
+    node.ok("transactions fence app");
+    wait_for_health(&node, HEALTHY);
+}

@@ -194,7 +194,11 @@ impl Broker {
             }
             Body::DescribeConfigs(request) => turn.reply(
                 id,
-                handlers::describe_configs(turn, (&self.replicas, &self.transactions), &request),
+                handlers::describe_configs(
+                    turn,
+                    (&self.replicas, &self.coordinators, &self.transactions),
+                    &request,
+                ),
             ),
             Body::ListConfigResources(request) => {
                 turn.reply(id, handlers::list_config_resources(turn, version, &request));

@@ -21,6 +21,12 @@ pub struct Pending {
 }
 
 impl Pending {
+    /// Returns the highest offset that an open transaction would commit, for each group, topic and partition.
+    pub(crate) fn highest(&self) -> impl Iterator<Item = (&OffsetKey, Offset)> {
+        (self.places.iter())
+            .filter_map(|(key, all)| Some((key, all.values().map(|(_, it)| it.offset).max()?)))
+    }
+
     /// A producer has committed an offset in its transaction: `at` is where that is written.
     pub(super) fn add(
         &mut self,

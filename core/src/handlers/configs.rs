@@ -7,13 +7,11 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::config::ValueType;
-use crate::coordinator::{Coordinators, Transactions};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::health;
 use crate::image::{Described, ResourceType};
 use crate::protocol::Response;
-use crate::replica::Replicas;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::live::describe_configs_request::DescribeConfigsResource;
@@ -31,7 +29,7 @@ const UNSET: usize = 1000;
 
 pub(crate) fn describe_configs(
     turn: &Turn<'_>,
-    services: (&Replicas, &Coordinators<Transactions>),
+    services: health::Services<'_>,
     request: &DescribeConfigsRequest,
 ) -> Response {
     let asked = once(&request.resources, |asked| {
@@ -116,7 +114,7 @@ fn describe(
 
 fn health_row(
     turn: &Turn<'_>,
-    services: (&Replicas, &Coordinators<Transactions>),
+    services: health::Services<'_>,
     name: &Str,
 ) -> Option<DescribeConfigsResourceResult> {
     let value = health::report(turn, services, name)?;

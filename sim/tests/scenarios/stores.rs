@@ -388,7 +388,7 @@ fn another_broker_writes_the_marker_for_old_releases_if_the_first_cannot() {
         produce(&cluster, 3).await;
         store::set_private(cluster.machine(1), true);
         cluster.restart(1);
-        configure(&cluster, "retention.ms", "-1").await;
+        configure(&cluster, "retention.ms", "-1").await.unwrap();
         sleep(60 * SECOND).await;
         let markers = store::objects().into_keys();
         let markers = Vec::from_iter(markers.filter(|key| key.contains("/markers/history.")));

@@ -12,6 +12,7 @@ pub(super) async fn find(
     client: &mut Client,
     brokers: &[i32],
     topics: &[Topic],
+    pending: &[String],
 ) -> (Vec<String>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
@@ -26,6 +27,9 @@ pub(super) async fn find(
                 ));
             }
         }
+    }
+    for entry in pending {
+        add_pending(&mut committed, entry);
     }
     let consumed = BTreeSet::from_iter(
         committed
@@ -49,12 +53,19 @@ pub(super) async fn find(
             ends.entry(topic).or_default().extend(offsets);
         }
     }
+    let counts = BTreeMap::from_iter(
+        topics
+            .iter()
+            .map(|it| (topics::name(it), it.partitions.len() as i32)),
+    );
     let mut found = Vec::new();
     for (group, topics) in &committed {
         // A deleted topic has no end.
         for (topic, offsets) in topics.iter().filter(|(topic, _)| ends.contains_key(*topic)) {
             for (partition, offset) in offsets {
-                match ends[topic].get(partition) {
+                // A partition that a recovery has lost is empty when it is added again.
+                let missing = (*partition >= counts[topic.as_str()]).then_some(&0);
+                match ends[topic].get(partition).or(missing) {
                     Some(end) if offset > end => found.push(format!("{group}:{topic}-{partition}")),
                     Some(_) => {}
                     None => _ = unchecked.insert(group.clone()),
@@ -69,6 +80,19 @@ pub(super) async fn find(
         ));
     }
     (found, has_all_brokers && unchecked.is_empty())
+}
+
+/// Adds an entry of [`highwater_core::health::PENDING_OFFSETS`].
+fn add_pending(committed: &mut BTreeMap<String, Committed>, entry: &str) -> Option<()> {
+    let [topic, partition, offset, group] = Vec::from_iter(entry.splitn(4, ':')).try_into().ok()?;
+    let offsets = committed
+        .entry(group.to_owned())
+        .or_default()
+        .entry(topic.to_owned())
+        .or_default();
+    let highest = offsets.entry(partition.parse().ok()?).or_default();
+    *highest = (*highest).max(offset.parse().ok()?);
+    Some(())
 }
 
 /// Returns the offsets of a broker's groups, and adds those for which it has returned an error to `unchecked`.

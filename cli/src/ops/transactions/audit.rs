@@ -22,6 +22,7 @@ const ROWS_PER_REQUEST: usize = 500;
 #[derive(Default)]
 pub(crate) struct Disagreements {
     /// The transactional IDs of which a partition has a later epoch than the coordinator, which would give that epoch out again.
+    /// Also those whose last commit a partition has lost.
     pub(crate) rolled_back: BTreeSet<String>,
     /// The open transactions that no coordinator will end, as `TOPIC-PARTITION:START_OFFSET`.
     pub(crate) hanging: Vec<String>,
@@ -31,8 +32,13 @@ pub(crate) struct Disagreements {
 /// A topic, a partition, and a transactional producer that it knows.
 type Writer = (String, i32, ProducerState);
 
-/// Checks the partitions that `brokers` lead, and warns if that leaves any out.
-pub(crate) async fn find(client: &mut Client, brokers: &[i32], topics: &[Topic]) -> Disagreements {
+/// Checks the partitions that `brokers` lead, and warns if that leaves any out. `commits` is [`highwater_core::health::LAST_COMMITS`].
+pub(crate) async fn find(
+    client: &mut Client,
+    brokers: &[i32],
+    topics: &[Topic],
+    commits: &[String],
+) -> Disagreements {
     let mut found = Disagreements::default();
     if let Some(log) = topics
         .iter()
@@ -43,7 +49,7 @@ pub(crate) async fn find(client: &mut Client, brokers: &[i32], topics: &[Topic])
             .iter()
             .all(|one| brokers.contains(&one.leader_id))
         {
-            true => compare(client, (brokers, topics), &mut found).await,
+            true => compare(client, (brokers, topics), commits, &mut found).await,
             false => Err(Failure::Said("a coordinator is not available".into())),
         };
         found.is_incomplete = compared.is_err();
@@ -57,6 +63,7 @@ pub(crate) async fn find(client: &mut Client, brokers: &[i32], topics: &[Topic])
 async fn compare(
     client: &mut Client,
     (brokers, topics): (&[i32], &[Topic]),
+    commits: &[String],
     found: &mut Disagreements,
 ) -> Result<(), Failure> {
     // The partitions are read first, because a producer can pass an epoch that was read earlier.
@@ -68,12 +75,18 @@ async fn compare(
         true => complete::check_transactions(client).await,
         false => Ok(()),
     };
+    let epochs = BTreeMap::from_iter(commits.iter().filter_map(|entry| entry.rsplit_once(':')));
     for (topic, partition, producer) in &writers {
         let (state, start) = (
             states.get(&producer.producer_id),
             producer.current_txn_start_offset,
         );
-        let older = state.filter(|state| i32::from(state.producer_epoch) < producer.producer_epoch);
+        let committed = epochs.get(&*format!("{topic}:{partition}:{}", producer.producer_id));
+        let lacks_commit =
+            committed.and_then(|epoch| epoch.parse().ok()) > Some(producer.producer_epoch);
+        let older = state.filter(|state| {
+            lacks_commit || i32::from(state.producer_epoch) < producer.producer_epoch
+        });
         found
             .rolled_back
             .extend(older.map(|state| state.transactional_id.to_string()));

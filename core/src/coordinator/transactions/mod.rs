@@ -2,6 +2,7 @@
 //! transaction is. [`commit`] ends a transaction.
 
 mod commit;
+mod last_commit;
 mod records;
 mod transaction;
 
@@ -188,7 +189,11 @@ impl Machine for Transactions {
 
     fn replay(&mut self, _: &Header, record: &StoredRecord) {
         match records::read(record) {
-            Some((id, Some(one))) => {
+            Some((id, Some(mut one))) => {
+                if let Some(earlier) = self.all.get_mut(&id) {
+                    one.last_commit = core::mem::take(&mut earlier.last_commit);
+                }
+                one.track_commit();
                 self.all.insert(id, one.into());
             }
             Some((id, None)) => {

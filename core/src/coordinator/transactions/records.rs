@@ -95,6 +95,7 @@ pub(super) fn read(record: &StoredRecord) -> Option<(Str, Option<Transaction>)> 
         bumped: value.client_transaction_version >= BUMPS,
         next: known(value.next_producer_id),
         previous: known(value.previous_producer_id),
+        last_commit: Default::default(),
         started: (started >= 0).then_some(Wall(started)),
         updated: Wall(value.transaction_last_update_timestamp_ms),
         ..Transaction::new(value.producer_id, value.transaction_timeout_ms)

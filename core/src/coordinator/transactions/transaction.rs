@@ -3,6 +3,7 @@
 use alloc::collections::BTreeSet;
 use core::time::Duration;
 
+use super::last_commit::LastCommit;
 use super::{LAST_EPOCH, TopicPartition, records};
 use crate::coordinator::Effects;
 use crate::error::ErrorCode;
@@ -85,6 +86,7 @@ pub struct Transaction {
     pub started: Option<Wall>,
     /// When this changed last.
     pub updated: Wall,
+    pub(super) last_commit: LastCommit,
 }
 
 impl Transaction {
@@ -100,6 +102,7 @@ impl Transaction {
             bumped: false,
             next: None,
             previous: None,
+            last_commit: LastCommit::default(),
             started: None,
             updated: Wall(-1),
         }
@@ -140,6 +143,7 @@ impl Transaction {
     /// Has its state written.
     pub(super) fn write(&mut self, id: &Str, fx: &mut Effects) {
         self.updated = fx.wall;
+        self.track_commit();
         fx.records.push(records::state(id, self, fx.wall));
     }
 
