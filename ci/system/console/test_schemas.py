@@ -143,7 +143,9 @@ def test_a_registry_with_tls_and_a_login(cli, tmp_path):
 def test_an_unavailable_registry_is_reported_and_no_record_is_skipped(binary, cli, status):
     paths = []
     with mock_registry(lambda request: (status, paths.append(request.path))) as url:
-        assert cli.run(f"consume avro --group g{status} --schema-registry {url}", exit_code=1) == ""
+        assert cli.run(f"consume avro --group g{status} --schema-registry {url} --timeout 3s", exit_code=1) == ""
+        assert (len(paths) > 1) == (status == 503)
+        del paths[1:]
         with serve(binary, cli.bootstrap, "--schema-registry", url) as console:
             found = console.post("records", topic="avro").json
     assert "cannot use the schema registry" in found["warnings"][0]

@@ -47,7 +47,8 @@ pub(super) struct Schemas {
 impl Schemas {
     pub(super) fn new(options: &SchemaOptions, reach: &Reach) -> Result<Self, String> {
         Ok(Self {
-            registry: Registry::from_option(options.schema_registry.as_deref(), reach)?,
+            registry: Registry::from_option(options.schema_registry.as_deref(), reach)?
+                .map(Registry::without_retries),
             keys: read_files(&options.key_schema)?,
             values: read_files(&options.value_schema)?,
         })

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::io::ErrorKind;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -23,6 +24,8 @@ const MAX_CACHED: usize = 1000;
 
 /// How long a missing schema is remembered. A replica of the registry may only be behind.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
+
+const BACKOFF: Duration = Duration::from_millis(500);
 
 pub(super) enum Error {
     /// The registry is down, or rejects this client.
@@ -46,6 +49,8 @@ struct Cached {
 pub(crate) struct Registry {
     url: String,
     agent: ureq::Agent,
+    /// How long network errors and the statuses 429 and 5xx are retried.
+    retry_for: Duration,
     authorization: Option<String>,
     cache: Mutex<BTreeMap<SchemaId, Cached>>,
 }
@@ -85,10 +90,19 @@ impl Registry {
         Ok(Arc::new(Self {
             url: url.trim_end_matches('/').to_owned(),
             agent,
+            retry_for: timeout,
             authorization: authorization(config)
                 .map_err(|why| format!("{}: {why}", config.name))?,
             cache: Mutex::default(),
         }))
+    }
+
+    /// For a page, which shows the bytes at once, and tries again when it is reloaded.
+    pub(crate) fn without_retries(mut self: Arc<Self>) -> Arc<Self> {
+        if let Some(registry) = Arc::get_mut(&mut self) {
+            registry.retry_for = Duration::ZERO;
+        }
+        self
     }
 
     fn cache(&self) -> MutexGuard<'_, BTreeMap<SchemaId, Cached>> {
@@ -209,13 +223,13 @@ impl Registry {
             .ok_or_else(|| self.unavailable("its response has no schema"))
     }
 
-    fn get(&self, path: &str) -> Result<Value, Error> {
+    fn request(&self, path: &str) -> Result<(u16, Vec<u8>), ureq::Error> {
         let mut request = self.agent.get(format!("{}/{path}", self.url));
         if let Some(value) = &self.authorization {
             request = request.header("Authorization", value);
         }
         let request = request.config().http_status_as_error(false).build();
-        let response = request.call().and_then(|mut response| {
+        request.call().and_then(|mut response| {
             if response.status().is_redirection() {
                 return Err(ureq::Error::TooManyRedirects);
             }
@@ -225,7 +239,30 @@ impl Registry {
                 .with_config()
                 .limit(MAX_SCHEMA_BYTES as u64);
             Ok((status, body.read_to_vec()?))
-        });
+        })
+    }
+
+    fn get(&self, path: &str) -> Result<Value, Error> {
+        let began = std::time::Instant::now();
+        let response = loop {
+            let response = self.request(path);
+            let may_pass = match &response {
+                Ok((status, _)) => matches!(status, 429 | 500..),
+                // These two kinds are errors of TLS.
+                Err(ureq::Error::Io(error)) => !matches!(
+                    error.kind(),
+                    ErrorKind::PermissionDenied | ErrorKind::InvalidData
+                ),
+                Err(error) => matches!(
+                    error,
+                    ureq::Error::HostNotFound | ureq::Error::ConnectionFailed
+                ),
+            };
+            if !may_pass || began.elapsed() + BACKOFF > self.retry_for {
+                break response;
+            }
+            std::thread::sleep(BACKOFF);
+        };
         let (status, body) = response.map_err(|error| match error {
             ureq::Error::BodyExceedsLimit(_) => {
                 Error::Unusable(format!("it is larger than {} MiB", MAX_SCHEMA_BYTES >> 20))
