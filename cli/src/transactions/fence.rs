@@ -40,7 +40,7 @@ pub(super) async fn fence(client: &mut Client, out: &mut Out, id: &str) -> Resul
     while state.producer_id == producer_id && i32::from(state.producer_epoch) <= highest {
         client.transactional_producer(id, timeout).await?;
         state = describe(client, id).await?;
-        if state.producer_epoch % PROGRESS_EPOCHS == 0 {
+        if state.producer_id == producer_id && state.producer_epoch % PROGRESS_EPOCHS == 0 {
             eprintln!("epoch {} of {}", state.producer_epoch, highest + 1);
         }
     }
