@@ -7,6 +7,7 @@ mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::Range;
 
 use bytes::Bytes;
 use highwater_batches::Record;
@@ -20,6 +21,7 @@ use crate::lint::{Lint, Warning};
 use crate::schedule::{Action, Aim, Point, PointKind, Side};
 use crate::story::{Actor, Note, Sent, Story};
 use crate::traffic::{Partition, Protocol, Topics};
+use crate::usage::{TopicUsage, Usage};
 
 /// A message to pass on.
 #[derive(Clone, Debug)]
@@ -51,11 +53,27 @@ pub struct Counts {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Ticket(u64);
 
+/// Where a fault may strike.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Target {
+    /// It strikes whichever of these instances reaches the point first.
+    pub instances: Range<usize>,
+    /// If set, it waits for a Produce to this topic.
+    pub topic: Option<String>,
+}
+
+impl Target {
+    /// Returns a target.
+    pub fn new(instances: Range<usize>, topic: Option<String>) -> Self {
+        Self { instances, topic }
+    }
+}
+
 #[derive(Debug)]
 struct Armed {
     aim: Aim,
-    /// `None` for whichever instance reaches the point first.
-    target: Option<usize>,
+    target: Target,
     timing: Timing,
     random: u64,
 }
@@ -68,6 +86,7 @@ pub struct Application {
     topics: Topics,
     story: Story,
     lint: Lint,
+    usage: Usage,
     counts: Counts,
     is_narrating: bool,
     protocols: BTreeMap<String, Protocol>,
@@ -101,6 +120,7 @@ impl Application {
             topics: Topics::default(),
             story: Story::new(Box::new(identify)),
             lint: Lint::default(),
+            usage: Usage::default(),
             counts: Counts::default(),
             is_narrating,
             protocols: BTreeMap::new(),
@@ -169,6 +189,12 @@ impl Application {
 
     /// Makes a fault strike when `target`, or else any instance, next reaches its point. `random` decides the details.
     pub fn arm(&mut self, aim: Aim, target: Option<usize>, timing: Timing, random: u64) -> Ticket {
+        let instances = target.map_or(0..usize::MAX, |index| index..index.saturating_add(1));
+        self.arm_at(aim, Target::new(instances, None), timing, random)
+    }
+
+    /// Like [`Self::arm`], for some of the instances or for one topic.
+    pub fn arm_at(&mut self, aim: Aim, target: Target, timing: Timing, random: u64) -> Ticket {
         self.next_ticket += 1;
         self.armed.insert(
             Ticket(self.next_ticket),
@@ -200,14 +226,14 @@ impl Application {
         self.strike(instance, point, side, |_, _| true).is_some()
     }
 
-    /// Begins the episode of the first armed fault that matches, and returns its action.
+    /// Begins the episode of the first armed fault that matches, and returns its action and its topic.
     fn strike(
         &mut self,
         index: usize,
         point: &Point,
         side: Side,
         applies: impl Fn(Action, &Timing) -> bool,
-    ) -> Option<Action> {
+    ) -> Option<(Action, Option<String>)> {
         let instance = &self.instances[index];
         if instance.is_busy || instance.run.as_ref()?.is_spared {
             return None;
@@ -223,16 +249,20 @@ impl Application {
                 || (aim.point.kind, point.kind) == (PointKind::Write, PointKind::UnsafeWrite);
             is_point
                 && aim.side == side
-                && target.is_none_or(|target| target == index)
+                && target.instances.contains(&index)
+                && target
+                    .topic
+                    .as_ref()
+                    .is_none_or(|topic| instance.written.iter().any(|(name, _)| name == topic))
                 && applies(aim.action, timing)
         };
         let (
             ticket,
             Armed {
                 aim,
+                target,
                 timing,
                 random,
-                ..
             },
         ) = self
             .armed
@@ -241,7 +271,7 @@ impl Application {
         let action = aim.action;
         let episode = Episode::begin(self, index, aim, timing, random);
         self.struck.insert(ticket, episode);
-        Some(action)
+        Some((action, target.topic))
     }
 
     /// Returns the steps that an instance, or else any instance, has been seen to take.
@@ -316,6 +346,19 @@ impl Application {
     /// Returns true while a fault's episode affects an instance.
     pub fn is_faulted(&self, instance: usize) -> bool {
         self.instances[instance].is_busy
+    }
+
+    /// Returns what the instances have done with each topic.
+    pub fn usage(&self) -> &BTreeMap<String, TopicUsage> {
+        &self.usage.0
+    }
+
+    /// Returns the group in which an instance consumes a topic. A retry topic often has a group of its own.
+    pub(crate) fn group_for(&self, instance: usize, topic: &str) -> &str {
+        let instance = &self.instances[instance];
+        self.usage
+            .group_for(topic, &instance.groups)
+            .map_or_else(|| instance.group(), String::as_str)
     }
 
     /// Returns the groups that the instances have joined.

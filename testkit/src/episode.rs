@@ -251,7 +251,7 @@ impl Episode {
             Condition::Committed => self.uncommitted.iter().all(|(partition, end)| {
                 let committed = application
                     .committed()
-                    .get(instance.group())
+                    .get(application.group_for(self.instance, &partition.0))
                     .and_then(|offsets| offsets.get(partition));
                 committed.is_some_and(|committed| committed >= end)
             }),

@@ -20,13 +20,15 @@ mod schedule;
 mod story;
 pub mod timeline;
 mod traffic;
+mod usage;
 
-pub use application::{Application, Counts, Forward, Ticket};
+pub use application::{Application, Counts, Forward, Target, Ticket};
 pub use episode::{Episode, Operation, Timing};
 pub use lint::Warning;
 pub use schedule::{Action, Aim, Point, PointKind, Schedule, Side};
-pub use story::{Note, Sent};
+pub use story::{Event, Note, Sent};
 pub use traffic::{Conversation, Direction, Leave, Member, Partition, Protocol, Topics};
+pub use usage::TopicUsage;
 
 /// Longer IDs are truncated for display.
 const MAX_ID_BYTES: usize = 100;

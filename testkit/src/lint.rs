@@ -1,8 +1,8 @@
 //! Risks that the application's requests reveal without any fault.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::traffic::{Request, Response};
+use crate::traffic::{Partition, Request, Response};
 
 /// A correct application can be fenced once or twice, when an instance that was cut off comes back.
 const MAX_FENCINGS: u64 = 5;
@@ -30,6 +30,8 @@ pub(crate) struct Lint {
     messages: BTreeMap<&'static str, String>,
     /// Times that an instance was fenced by another, while no fault affected it.
     fencings: u64,
+    /// The partitions whose offsets each transactional ID has committed.
+    inputs: BTreeMap<String, BTreeSet<Partition>>,
 }
 
 impl Lint {
@@ -49,6 +51,16 @@ impl Lint {
     }
 
     pub(crate) fn on_request(&mut self, name: &str, request: &Request) {
+        if let Some(id) = &request.transactional_id {
+            let partitions = request
+                .commits
+                .iter()
+                .map(|(partition, _)| partition.clone());
+            self.inputs
+                .entry(id.clone())
+                .or_default()
+                .extend(partitions);
+        }
         for batch in request
             .writes
             .iter()
@@ -62,7 +74,7 @@ impl Lint {
             }
             if batch.sequence.is_none() {
                 self.messages.entry("no-idempotence").or_insert_with(|| {
-                    format!("{name} writes to {topic} without idempotence, so a retry can duplicate or reorder records: set enable.idempotence=true")
+                    format!("{name} writes to {topic} without idempotence, so a retry can duplicate or reorder records: set enable.idempotence=true, if the client supports it")
                 });
             }
         }
@@ -76,15 +88,46 @@ impl Lint {
         {
             self.messages.entry("read-uncommitted").or_insert_with(|| {
                 let topic = &batch.partition.0;
-                format!("{name} reads transactional data from {topic} with read_uncommitted, so it receives aborted records: set isolation.level=read_committed")
+                format!("{name} reads transactional data from {topic} with read_uncommitted, so it receives aborted records: set isolation.level=read_committed, if the client supports it")
             });
         }
     }
 
     pub(crate) fn on_fenced(&mut self, name: &str, by: &str, id: &str) {
+        // A client without KIP-447 needs one ID for each input partition, and the partition's new owner must fence the old one.
+        if self.inputs.len() > 1
+            && self
+                .inputs
+                .get(id)
+                .is_some_and(|partitions| partitions.len() <= 1)
+        {
+            return;
+        }
         self.fencings += 1;
         self.messages.entry("fencing").or_insert_with(|| {
-            format!("{by} fenced {name} while both were running, because both use the transactional ID {id}: give each instance its own transactional.id")
+            format!("{by} fenced {name} while both were running, because both use the transactional ID {id}: give each instance its own transactional.id, or use one ID for each input partition if the client lacks KIP-447, as KafkaJS does")
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fencing_is_expected_with_one_transactional_id_for_each_partition() {
+        for (ids, warnings) in [(["a", "b"], 0), (["a", "a"], 1)] {
+            let mut lint = Lint::default();
+            for (partition, id) in (0..).zip(ids) {
+                let request = Request {
+                    transactional_id: Some(id.to_owned()),
+                    commits: vec![(("t".to_owned(), partition), 0..1)],
+                    ..Request::default()
+                };
+                lint.on_request("one", &request);
+            }
+            lint.on_fenced("one", "two", "a");
+            assert_eq!(lint.warnings().len(), warnings);
+        }
     }
 }

@@ -88,6 +88,9 @@ pub enum Action {
     ExpireTransaction,
     /// Acknowledges a write without `acks=all` and discards it, as a leader does that fails before its followers have fetched.
     LoseUnreplicated,
+    /// Rejects the request with an error that reaches the application, and after which its client keeps working. A client may remember a
+    /// [`Self::FatalError`] and fail the next call, and that crash would hide an ignored error.
+    IsolatedError,
 }
 
 /// A fault, and the step at which it strikes.
@@ -144,6 +147,9 @@ impl Aim {
                 format!("reject the {name} of {instance} with a retriable error")
             }
             Action::FatalError => format!("reject the {name} of {instance} with a fatal error"),
+            Action::IsolatedError => format!(
+                "reject the {name} of {instance} with an error that is fatal only for that request"
+            ),
             Action::ExpireTransaction => format!("expire the transaction of {instance} {when}"),
             Action::LoseUnreplicated => format!(
                 "fail the leader after it has acknowledged the {name} of {instance}, before replication"
@@ -258,6 +264,7 @@ fn further_attempts(kind: PointKind) -> &'static [(Action, Side, u8)] {
 pub struct Schedule {
     seed: u64,
     has_other_effects: bool,
+    has_isolated_errors: bool,
 }
 
 impl Schedule {
@@ -266,6 +273,7 @@ impl Schedule {
         Self {
             seed,
             has_other_effects: false,
+            has_isolated_errors: false,
         }
     }
 
@@ -273,6 +281,14 @@ impl Schedule {
     pub fn with_other_effects(self, has_other_effects: bool) -> Self {
         Self {
             has_other_effects,
+            ..self
+        }
+    }
+
+    /// Adds [`Action::IsolatedError`], for an application whose client library is unknown.
+    pub fn with_isolated_errors(self) -> Self {
+        Self {
+            has_isolated_errors: true,
             ..self
         }
     }
@@ -307,6 +323,14 @@ impl Schedule {
                     }
                 }
             }
+            listed.extend(match point.kind {
+                _ if !self.has_isolated_errors => None,
+                PointKind::Write | PointKind::UnsafeWrite => {
+                    Some((Action::IsolatedError, Side::Before, FIRST))
+                }
+                PointKind::Commit => Some((Action::IsolatedError, Side::Before, SECOND)),
+                _ => None,
+            });
             aims.extend(
                 (0..)
                     .zip(listed)

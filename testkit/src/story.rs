@@ -1,7 +1,8 @@
 //! Follows each record: delivered, sent, written, committed, and delivered again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -11,6 +12,44 @@ use highwater_core::Offset;
 use crate::quoted;
 use crate::traffic::describe::error_name;
 use crate::traffic::{Batch, Partition, Request, Response};
+
+/// The number of acknowledged batches to remember for each partition. A broker remembers five for each producer.
+const RECENT_BATCHES: usize = 64;
+
+/// What has happened to a record.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Event {
+    /// The instance has received it from this partition and offset.
+    Delivered(i32, Offset),
+    /// The instance has sent it.
+    Sent {
+        /// A hash of its value.
+        digest: u64,
+        /// True if its batch has a sequence number.
+        is_idempotent: bool,
+        /// True with `acks=all`.
+        is_replicated: bool,
+    },
+    /// The broker has acknowledged it.
+    Written,
+    /// The broker has rejected it with the error of this name.
+    Rejected(String),
+    /// The broker has acknowledged it without writing it, because another batch had its sequence number.
+    Discarded,
+    /// The transaction that wrote it is committed.
+    TransactionCommitted,
+    /// The transaction that wrote it is aborted.
+    TransactionAborted,
+    /// The instance has committed its offset.
+    Committed,
+}
+
+fn digest(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
 
 /// A line of a record's story.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,6 +61,10 @@ pub struct Note {
     pub id: Bytes,
     /// What happened. It continues a sentence that begins with the ID.
     pub text: String,
+    /// The topic in which it happened.
+    pub topic: String,
+    /// What happened, for programs.
+    pub event: Event,
 }
 
 impl fmt::Display for Note {
@@ -68,6 +111,8 @@ pub(crate) struct Story {
     /// By group, because each group gets every record.
     delivered: BTreeMap<(String, Partition), BTreeMap<Offset, Delivered>>,
     transactions: BTreeMap<String, Transaction>,
+    /// The base offset, the sequence number and a hash of the records of the last acknowledged batches.
+    recent: BTreeMap<Partition, VecDeque<(Offset, i32, u64)>>,
     /// By topic and ID.
     pub(crate) sent: BTreeMap<String, BTreeMap<Bytes, Sent>>,
     pub(crate) notes: Vec<Note>,
@@ -88,6 +133,7 @@ impl Story {
             identify,
             delivered: BTreeMap::new(),
             transactions: BTreeMap::new(),
+            recent: BTreeMap::new(),
             sent: BTreeMap::new(),
             notes: Vec::new(),
             redeliveries: 0,
@@ -106,11 +152,13 @@ impl Story {
             .collect()
     }
 
-    fn note(&mut self, actor: Actor<'_>, id: &Bytes, text: String) {
+    fn note(&mut self, actor: Actor<'_>, id: &Bytes, topic: &str, event: Event, text: String) {
         self.notes.push(Note {
             instance: actor.index,
             id: id.clone(),
             text,
+            topic: topic.to_owned(),
+            event,
         });
     }
 
@@ -122,6 +170,12 @@ impl Story {
                 self.note(
                     actor,
                     &id,
+                    topic,
+                    Event::Sent {
+                        digest: digest(&record.value),
+                        is_idempotent: batch.sequence.is_some(),
+                        is_replicated: request.acks == Some(-1),
+                    },
                     format!("sent by {} to {topic}-{partition}", actor.name),
                 );
                 let sent = self.sent.entry(topic.clone()).or_default();
@@ -203,6 +257,8 @@ impl Story {
             self.note(
                 actor,
                 &id,
+                topic,
+                Event::Delivered(*partition, offset),
                 format!(
                     "delivered{again} to {} from {topic}-{partition} offset {offset}",
                     actor.name
@@ -219,6 +275,13 @@ impl Story {
         result: Result<Offset, i16>,
     ) {
         let (topic, partition) = &batch.partition;
+        let event = match result {
+            Err(code) => Event::Rejected(error_name(code)),
+            Ok(base) if request.forged_response.is_none() && self.is_discarded(batch, base) => {
+                Event::Discarded
+            }
+            Ok(_) => Event::Written,
+        };
         for (index, id, _) in self.identified(batch) {
             let text = match (result, &request.transactional_id) {
                 (Err(code), _) => {
@@ -227,6 +290,9 @@ impl Story {
                 (Ok(_), _) if request.forged_response.is_some() => {
                     format!("acknowledged to {} but not replicated", actor.name)
                 }
+                (Ok(base), _) if event == Event::Discarded => format!(
+                    "discarded by {topic}-{partition} as a retry: the batch at offset {base} has the same sequence number"
+                ),
                 (Ok(base), None) => format!(
                     "written by {} to {topic}-{partition} offset {}",
                     actor.name,
@@ -238,7 +304,7 @@ impl Story {
                     base + index
                 ),
             };
-            self.note(actor, &id, text);
+            self.note(actor, &id, topic, event.clone(), text);
             match (result, &request.transactional_id) {
                 (Err(_), _) => {}
                 (Ok(_), None) => self.acknowledge(topic, &id),
@@ -250,6 +316,29 @@ impl Story {
                     .push((topic.clone(), id)),
             }
         }
+    }
+
+    /// Remembers an acknowledged batch. Returns true if other records were acknowledged with its offset and its sequence number.
+    fn is_discarded(&mut self, batch: &Batch, base: Offset) -> bool {
+        let Some(sequence) = batch.sequence else {
+            return false;
+        };
+        let content = digest(Vec::from_iter(
+            batch
+                .records
+                .iter()
+                .map(|record| (&record.key, &record.value)),
+        ));
+        let recent = self.recent.entry(batch.partition.clone()).or_default();
+        if let Some((.., first)) = recent
+            .iter()
+            .find(|other| (other.0, other.1) == (base, sequence))
+        {
+            return *first != content;
+        }
+        recent.push_front((base, sequence, content));
+        recent.truncate(RECENT_BATCHES);
+        false
     }
 
     fn acknowledge(&mut self, topic: &str, id: &Bytes) {
@@ -270,6 +359,12 @@ impl Story {
             self.note(
                 actor,
                 id,
+                topic,
+                if is_commit {
+                    Event::TransactionCommitted
+                } else {
+                    Event::TransactionAborted
+                },
                 format!(
                     "in {topic}: its transaction is {}",
                     if is_commit { "committed" } else { "aborted" }
@@ -309,6 +404,8 @@ impl Story {
                 instance: actor.index,
                 id: record.id.clone(),
                 text,
+                topic: partition.0.clone(),
+                event: Event::Committed,
             });
         }
     }

@@ -175,3 +175,32 @@ fn an_instance_sees_its_own_ports() {
         19092
     );
 }
+
+#[test]
+fn an_isolated_error_waits_for_its_instances_and_its_topic() {
+    let mut client = Client::new();
+    let aims = Schedule::new(1)
+        .with_isolated_errors()
+        .aims(&[Point::new(PointKind::Write, "Produce")].into());
+    let aim = aims
+        .iter()
+        .find(|aim| aim.action == Action::IsolatedError)
+        .unwrap();
+    let timing = Timing::new(Duration::ZERO, Duration::ZERO, Duration::ZERO);
+    let tickets = [(1..3, "t"), (0..1, "other"), (0..1, "t")].map(|(instances, topic)| {
+        client.application.arm_at(
+            aim.clone(),
+            Target::new(instances, Some(topic.to_owned())),
+            timing,
+            0,
+        )
+    });
+    client.produce(-1);
+    assert_eq!(
+        tickets.map(|ticket| client.application.has_struck(ticket)),
+        [false, false, true]
+    );
+    let response = client.receive(&ProduceResponse::default());
+    assert_eq!(response.responses[0].partition_responses[0].error_code, -1);
+    assert_eq!(client.application.usage()["t"].sent, 1);
+}

@@ -54,10 +54,18 @@ impl Application {
         match self.strike(index, &point, Side::Before, |action, _| {
             applies_to(action, &request)
         }) {
-            Some(
-                action @ (Action::RetriableError | Action::FatalError | Action::LoseUnreplicated),
-            ) => {
-                request.forged_response = respond(&request, error_for(action, &request).code());
+            Some((
+                action @ (Action::RetriableError
+                | Action::FatalError
+                | Action::IsolatedError
+                | Action::LoseUnreplicated),
+                topic,
+            )) => {
+                request.forged_response = respond(
+                    &request,
+                    error_for(action, &request).code(),
+                    topic.as_deref(),
+                );
                 forward.bytes = if request.acks == Some(0) {
                     Bytes::new()
                 } else {
@@ -115,7 +123,7 @@ impl Application {
                     Side::After,
                     |_, timing| count >= timing.min_records,
                 );
-                is_held = action == Some(Action::LoseResponse);
+                is_held = matches!(action, Some((Action::LoseResponse, _)));
             }
         }
         Forward {
@@ -129,6 +137,7 @@ impl Application {
 
     fn observe_request(&mut self, index: usize, request: &Request, point: &Point, now: Duration) {
         self.instances[index].on_request(request, point, now);
+        self.usage.on_request(index, request);
         let instance = &self.instances[index];
         self.lint.on_request(&instance.name, request);
         self.story.on_request(
@@ -165,6 +174,7 @@ impl Application {
         now: Duration,
     ) {
         self.instances[index].on_response(request, response, now);
+        self.usage.on_response(response);
         let is_expected = |code: &&i16| **code == ErrorCode::MemberIdRequired.code();
         self.counts.errors += u64::from(response.errors.iter().any(|code| !is_expected(&code)));
         let is_fenced = FENCED
@@ -191,11 +201,11 @@ impl Application {
         if !self.is_narrating {
             self.story.notes.clear();
         }
-        let group = request
-            .group
-            .clone()
-            .unwrap_or_else(|| instance.group().to_owned());
         for (partition, offsets) in &commits {
+            let group = request
+                .group
+                .clone()
+                .unwrap_or_else(|| self.group_for(index, &partition.0).to_owned());
             for member in self
                 .instances
                 .iter_mut()
@@ -227,7 +237,7 @@ fn applies_to(action: Action, request: &Request) -> bool {
         && request.writes.iter().any(|batch| batch.sequence == Some(0));
     match action {
         Action::RetriableError => request.acks != Some(0) && !is_first_batch,
-        Action::FatalError => request.acks != Some(0),
+        Action::FatalError | Action::IsolatedError => request.acks != Some(0),
         _ => true,
     }
 }
@@ -239,6 +249,9 @@ fn error_for(action: Action, request: &Request) -> ErrorCode {
         (Action::RetriableError, _) => ErrorCode::CoordinatorLoadInProgress,
         (Action::FatalError, "Produce") => ErrorCode::TopicAuthorizationFailed,
         (Action::FatalError, _) => ErrorCode::GroupAuthorizationFailed,
+        (Action::IsolatedError, "Produce") => ErrorCode::UnknownServerError,
+        (Action::IsolatedError, "TxnOffsetCommit") => ErrorCode::IllegalGeneration,
+        (Action::IsolatedError, _) => ErrorCode::RebalanceInProgress,
         _ => ErrorCode::None,
     }
 }

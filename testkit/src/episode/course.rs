@@ -157,9 +157,10 @@ pub(super) fn course(
                 .into_iter()
                 .chain(aftermath),
         ),
-        Action::RetriableError | Action::FatalError | Action::LoseUnreplicated => {
-            steps.extend(aftermath)
-        }
+        Action::RetriableError
+        | Action::FatalError
+        | Action::IsolatedError
+        | Action::LoseUnreplicated => steps.extend(aftermath),
     }
     steps.push(Await(Condition::Recovered, timing.recovery));
     // State that has become stale does harm only when it is used, and a kill would discard it.

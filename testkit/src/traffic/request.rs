@@ -7,7 +7,7 @@ use highwater_core::Offset;
 use highwater_core::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
     EndTxnRequest, FetchRequest, InitProducerIdRequest, JoinGroupRequest, OffsetCommitRequest,
-    ProduceRequest, RequestHeader, ShareAcknowledgeRequest, ShareFetchRequest,
+    OffsetFetchRequest, ProduceRequest, RequestHeader, ShareAcknowledgeRequest, ShareFetchRequest,
     ShareGroupHeartbeatRequest, StreamsGroupHeartbeatRequest, TxnOffsetCommitRequest,
 };
 use highwater_core::wire::{Message, Reader, Str, Uuid, WireError, frame};
@@ -39,6 +39,8 @@ pub(crate) struct Request {
     /// The offsets that the group is done with, if the request succeeds.
     pub(crate) commits: Vec<(Partition, Range<Offset>)>,
     pub(crate) member: Option<Member>,
+    /// Groups, each with a topic that it consumes.
+    pub(crate) subscriptions: Vec<(String, String)>,
     /// The response that the client gets in place of the broker's.
     pub(crate) forged_response: Option<Bytes>,
 }
@@ -142,6 +144,7 @@ impl Request {
             ($request:expr) => {{
                 self.group = Some($request.group_id.to_string());
                 for topic in &$request.topics {
+                    self.subscribe(&$request.group_id, topics, &topic.name, topic.topic_id);
                     for one in &topic.partitions {
                         self.commits.push((
                             topics.partition(&topic.name, topic.topic_id, one.partition_index),
@@ -181,8 +184,13 @@ impl Request {
             }
             "ShareFetch" => {
                 let request: ShareFetchRequest = self.message()?;
+                let group = request.group_id.clone().unwrap_or_default();
+                for topic in &request.topics {
+                    self.subscribe(&group, topics, &Str::default(), topic.topic_id);
+                }
                 acknowledgements!(request);
             }
+            "OffsetFetch" => self.read_offset_fetch(&self.message()?, topics),
             "ShareAcknowledge" => {
                 let request: ShareAcknowledgeRequest = self.message()?;
                 acknowledgements!(request);
@@ -190,6 +198,22 @@ impl Request {
             _ => {}
         }
         Ok(())
+    }
+
+    fn read_offset_fetch(&mut self, request: &OffsetFetchRequest, topics: &Topics) {
+        for topic in request.topics.iter().flatten() {
+            self.subscribe(&request.group_id, topics, &topic.name, Uuid::default());
+        }
+        for group in &request.groups {
+            for topic in group.topics.iter().flatten() {
+                self.subscribe(&group.group_id, topics, &topic.name, topic.topic_id);
+            }
+        }
+    }
+
+    fn subscribe(&mut self, group: &Str, topics: &Topics, name: &Str, id: Uuid) {
+        self.subscriptions
+            .push((group.to_string(), topics.partition(name, id, 0).0));
     }
 
     /// `types` has one element for all of the offsets, or one for each.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use highwater_core::ErrorCode;
 use highwater_core::wire::generated::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
@@ -37,7 +38,9 @@ pub(crate) fn stand_in(request: &Request) -> Bytes {
 }
 
 /// Returns a response with this error code for every partition, or `None` if the API is not supported here.
-pub(crate) fn respond(request: &Request, error_code: i16) -> Option<Bytes> {
+///
+/// If `only` names a topic of a Produce, its other topics get a retriable error instead.
+pub(crate) fn respond(request: &Request, error_code: i16, only: Option<&str>) -> Option<Bytes> {
     // The two APIs have the same fields in different types.
     macro_rules! commit {
         ($request:ty, $response:ident, $topic:ident, $partition:ident) => {{
@@ -69,6 +72,10 @@ pub(crate) fn respond(request: &Request, error_code: i16) -> Option<Bytes> {
     }
     match request.api {
         "Produce" => {
+            let mut codes = request.writes.iter().map(|batch| match only {
+                Some(topic) if topic != batch.partition.0 => ErrorCode::NotEnoughReplicas.code(),
+                _ => error_code,
+            });
             let topics = request
                 .message::<ProduceRequest>()
                 .ok()?
@@ -79,7 +86,8 @@ pub(crate) fn respond(request: &Request, error_code: i16) -> Option<Bytes> {
                         topic
                             .partition_data
                             .iter()
-                            .map(|one| PartitionProduceResponse {
+                            .zip(&mut codes)
+                            .map(|(one, error_code)| PartitionProduceResponse {
                                 index: one.index,
                                 error_code,
                                 base_offset: if error_code == 0 { 0 } else { -1 },
