@@ -1,7 +1,7 @@
 //! `highwater consume`.
 
 mod batches;
-mod printer;
+pub(crate) mod printer;
 mod range;
 mod reader;
 mod rebalance;

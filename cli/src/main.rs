@@ -68,7 +68,7 @@ enum Command {
     ///
     /// Starts a throwaway cluster, feeds records, and kills, pauses and restarts the program at its own requests. The exit code is 0
     /// if the program passes, 1 for a violation, and 2 if the result is unknown. See docs/test-command.md.
-    Test(Box<test::Options>),
+    Test(Box<test::Arguments>),
     /// Serve a web console for a cluster.
     ///
     /// Prints its URL, and runs until Ctrl-C or SIGTERM. See docs/console.md.

@@ -1,10 +1,12 @@
 //! `highwater sandbox`: a throwaway cluster in this process.
 
+mod command;
 pub(crate) mod http;
-mod registry;
+pub(crate) mod registry;
 mod routes;
 mod schedule;
 
+use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +18,7 @@ use serde_json::json;
 
 use crate::console::{Console, Embedded};
 use crate::out::{Failure, Format, Out, warn};
+pub(crate) use command::{Variables, say, shell_quoted};
 use schedule::Faults;
 
 #[derive(Args, Debug)]
@@ -54,6 +57,10 @@ pub(crate) struct Options {
     /// Output format.
     #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
     output: Format,
+    /// Run this command beside the sandbox, and exit with its exit code. {bootstrap}, {registry} and {api} become the addresses, which
+    /// are also in KAFKA_BOOTSTRAP_SERVERS, SCHEMA_REGISTRY_URL and HIGHWATER_API.
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
 }
 
 fn topic(text: &str) -> Result<(String, i32), String> {
@@ -105,7 +112,7 @@ impl Options {
     }
 }
 
-/// Runs a sandbox until the process gets SIGINT, SIGTERM or SIGHUP.
+/// Runs a sandbox until the process gets SIGINT, SIGTERM or SIGHUP, or until its command has ended.
 pub(crate) fn sandbox(options: Options) -> Result<(), Failure> {
     let (seed, schedule) = options.schedule()?.unzip();
     let console = process::run(options.console.bind()).map_err(Failure::Said)?;
@@ -115,12 +122,12 @@ pub(crate) fn sandbox(options: Options) -> Result<(), Failure> {
     if let Some(schedule) = &schedule {
         faults.start(&sandbox, schedule)?;
     }
-    process::run(async {
+    let code = process::run(async {
         // `terminated` comes first, so that its handlers are installed before the addresses are printed.
         let ended = tokio::select! {
             biased;
-            () = process::terminated() => Ok(()),
-            failed = serve(&options, &sandbox, &faults, seed, console) => failed,
+            () = process::terminated(), if options.command.is_empty() => Ok(0),
+            ended = serve(&options, &sandbox, &faults, seed, console) => ended,
         };
         // A step of the schedule may be waiting for the cluster, so a second signal skips this. The data is removed either way.
         tokio::select! {
@@ -129,17 +136,22 @@ pub(crate) fn sandbox(options: Options) -> Result<(), Failure> {
             () = task::compute(move || drop((sandbox, faults))) => {}
         }
         ended
-    })
+    })?;
+    if code != 0 {
+        std::process::exit(code);
+    }
+    Ok(())
 }
 
-/// Prints the addresses, and serves the HTTP API, the schema registry and the console until a listener breaks.
+/// Prints the addresses, and serves the HTTP API, the schema registry and the console until a listener breaks or the command ends.
+/// Returns the command's exit code.
 async fn serve(
     options: &Options,
     sandbox: &Arc<Sandbox>,
     faults: &Arc<Faults>,
     seed: Option<u64>,
     mut console: Option<Console>,
-) -> Result<(), Failure> {
+) -> Result<i32, Failure> {
     let failed = |error| Failure::Said(format!("cannot serve the HTTP API: {error}"));
     let (address, listener) = listen(options.api_port).await.map_err(failed)?;
     let registry_failed =
@@ -157,24 +169,43 @@ async fn serve(
     let console = console
         .map(|console| console.listen(&sandbox.bootstrap_servers(), Some(Arc::clone(&handler))));
     let console = console.transpose().map_err(Failure::Said)?;
-    let url = console.as_ref().map(|console| console.url.as_str());
-    announce(
-        Out::new(options.output),
-        sandbox,
-        address,
-        &registry_url,
-        url,
-        seed,
-    )?;
+    let url = console.as_ref().map(|console| console.url.clone());
+    let url = url.as_deref();
+    let work = async {
+        if options.command.is_empty() {
+            announce(
+                Out::new(options.output),
+                sandbox,
+                address,
+                &registry_url,
+                url,
+                seed,
+            )?;
+            return std::future::pending().await;
+        }
+        // Standard output belongs to the command.
+        let lines = [
+            url.map(|url| format!("console    {url}")),
+            seed.map(|seed| format!("seed       {seed}")),
+        ];
+        lines.iter().flatten().for_each(|line| command::say(line));
+        let variables = Variables::new(&sandbox.bootstrap_servers(), &registry_url).with(
+            "{api}",
+            "HIGHWATER_API",
+            format!("http://{address}"),
+        );
+        Ok(command::run(variables.command(&options.command)).await)
+    };
     tokio::select! {
         biased;
+        code = work => code,
         error = http::serve(listener, handler) => Err(failed(error)),
-        error = registry::serve(registry) => Err(registry_failed(error)),
+        error = registry::serve(registry, Arc::default()) => Err(registry_failed(error)),
         Some(why) = async { Some(console?.serve().await) } => Err(Failure::Said(why)),
     }
 }
 
-async fn listen(port: Option<u16>) -> std::io::Result<(SocketAddr, net::Listener)> {
+pub(crate) async fn listen(port: Option<u16>) -> std::io::Result<(SocketAddr, net::Listener)> {
     let bound = net::bind(&format!("127.0.0.1:{}", port.unwrap_or(0))).await?;
     Ok((bound.local_addr()?, bound.listen()?))
 }

@@ -9,20 +9,26 @@
 //! Each instance has its own ports in the gateway, which shows its requests to the `highwater_testkit::Application`.
 
 mod brokers;
+mod cause;
 mod check;
+mod codec;
 mod drain;
 mod faults;
 mod feed;
+mod file;
 mod gateway;
 mod groups;
 mod input;
 mod judge;
+mod load;
 mod matcher;
 mod options;
 mod output;
+mod plan;
 mod process;
 mod report;
 mod supervisor;
+mod warm_up;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -33,14 +39,18 @@ use highwater_io_real::{clock, entropy, task};
 use highwater_sandbox::Sandbox;
 use highwater_testkit::Warning;
 
-pub(crate) use options::Options;
+pub(crate) use file::Arguments;
 
 use crate::out::{Failure, escape, warn};
+use crate::sandbox::say;
+use cause::Case;
+use codec::Codec;
 use feed::Feed;
 use gateway::Gateway;
 use groups::Groups;
-use input::Input;
 use judge::{Judge, Stop};
+use load::Load;
+use options::Options;
 use output::Output;
 use report::Report;
 use supervisor::Supervisor;
@@ -61,16 +71,16 @@ const SETTINGS: &[(&str, &str)] = &[
     ("group.share.delivery.count.limit", "10"),
 ];
 
-/// Instances that do not fetch within this time after the first one are taken for standbys.
-const STANDBY_WAIT: Duration = Duration::from_secs(3);
-
-/// The parts of a test. `faults` and `drain` have its two phases.
+/// The parts of a test. `warm_up`, `faults` and `drain` have its phases.
 struct Run<'a> {
     options: &'a Options,
     seed: u64,
     sandbox: &'a Arc<Sandbox>,
     gateway: &'a Gateway,
-    feed: &'a Feed,
+    feed: &'a Feed<'a>,
+    load: &'a Load<'a>,
+    codec: &'a Codec,
+    client: Client,
     supervisor: Supervisor<'a>,
     groups: Groups<'a>,
     judge: Judge<'a>,
@@ -79,11 +89,11 @@ struct Run<'a> {
     startup: Duration,
 }
 
-pub(crate) fn test(options: Options) -> Result<(), Failure> {
+pub(crate) fn test(arguments: Arguments) -> Result<(), Failure> {
     // Exit code 1 must always mean a violation.
-    start(&options).map_err(|failure| match failure {
+    start(&arguments).map_err(|failure| match failure {
         Failure::Said(why) => {
-            report::progress(&format!("highwater: {}", escape(&why)));
+            say(&format!("highwater: {}", escape(&why)));
             Failure::Unknown
         }
         Failure::Closed => Failure::Unknown,
@@ -91,11 +101,13 @@ pub(crate) fn test(options: Options) -> Result<(), Failure> {
     })
 }
 
-fn start(options: &Options) -> Result<(), Failure> {
+fn start(arguments: &Arguments) -> Result<(), Failure> {
+    let options = &arguments.resolve().map_err(Failure::Said)?;
     options.validate()?;
     // Short enough to type, and exact as a JSON number.
     let seed = options.seed.unwrap_or_else(|| entropy::u64() >> 32);
-    let input = Input::open(options)?;
+    let codec = Arc::new(Codec::start(options).map_err(Failure::Said)?);
+    let feed = Feed::new(options, &codec, seed)?;
     let out = output_directory(options)?;
     let mut builder = Sandbox::builder()
         .nodes(NODES)
@@ -115,63 +127,48 @@ fn start(options: &Options) -> Result<(), Failure> {
     let sandbox = Arc::new(builder.start()?);
     sandbox.warnings().iter().for_each(|warning| warn(warning));
     crate::reach::run(async {
-        let gateway = Gateway::start(options, &sandbox).await?;
-        let feed = Feed::new(options, input, seed);
+        let gateway = Gateway::start(options, &sandbox, Arc::clone(&codec)).await?;
+        let load = Load::new(options, &gateway, &feed, &out);
+        let client = |timeout| client(&sandbox, timeout);
+        let output = Output::new(options, &gateway, &codec, client(options.timeout)?);
         let mut run = Run {
             options,
             seed,
             sandbox: &sandbox,
             gateway: &gateway,
             feed: &feed,
+            load: &load,
+            codec: &codec,
+            client: client(options.timeout)?,
             supervisor: Supervisor::new(
                 options,
                 &gateway,
                 &sandbox,
                 &out,
-                client(&sandbox, Duration::from_secs(10))?,
+                &codec.url,
+                client(Duration::from_secs(10))?,
             )?,
-            groups: Groups::new(
-                options.reads.as_ref().map_or("", |(topic, _)| topic),
-                &gateway,
-                client(&sandbox, options.timeout)?,
-            ),
-            judge: Judge::new(
-                options,
-                &gateway,
-                &feed,
-                Output::new(options, client(&sandbox, options.timeout)?),
-            ),
+            groups: Groups::new(options, &gateway, client(options.timeout)?),
+            judge: Judge::new(options, &gateway, &feed, output),
             report: Report::new(options, seed, out),
             startup: Duration::ZERO,
         };
         let result = tokio::select! {
             biased;
             () = highwater_io_real::process::terminated() => Err(Stop::Unknown("the test was interrupted".to_owned())),
-            stop = feed.run(client(&sandbox, 2 * options.timeout)?, &gateway) => Err(stop),
+            Err(stop) = feed.run(client(2 * options.timeout)?, &gateway) => Err(stop),
+            Err(stop) = load.run(run.supervisor.variables(&sandbox.bootstrap_servers())) => Err(stop),
             result = run.run() => result,
         };
-        let Run {
-            supervisor,
-            judge,
-            mut report,
-            ..
-        } = run;
-        let last_output = supervisor.last_output();
-        if let Some(index) = supervisor.hung {
-            let message = format!(
-                "{} stopped sending requests, and was restarted",
-                gateway::instance_name(index)
-            );
-            report.warnings.push(Warning::new("stalled", message));
+        if result.is_err() {
+            // The counts of each topic should be current, but the cluster may be what has failed.
+            tokio::select! {
+                biased;
+                _ = run.judge.output.read() => {}
+                () = clock::sleep(Duration::from_secs(2)) => {}
+            }
         }
-        drop(supervisor);
-        report.warnings.extend(judge.warnings());
-        report.finish(
-            result,
-            &gateway,
-            (feed.count(), judge.output.count()),
-            &last_output,
-        )
+        run.finish(result)
     })
 }
 
@@ -197,7 +194,7 @@ fn output_directory(options: &Options) -> Result<PathBuf, Failure> {
 
 impl Run<'_> {
     async fn run(&mut self) -> Result<(), Stop> {
-        report::progress(&format!("testing with seed {}", self.seed));
+        say(&format!("testing with seed {}", self.seed));
         // The first request for a coordinator would otherwise wait for its internal topic.
         self.on_sandbox(|sandbox| {
             sandbox
@@ -205,10 +202,9 @@ impl Run<'_> {
                 .and_then(|_| sandbox.transaction_coordinator(""))
         })
         .await?;
+        self.feed.write_tables(&mut self.client).await?;
         self.supervisor.start_all()?;
-        if self.options.reads.is_some() {
-            self.await_consumers().await?;
-        }
+        self.warm_up().await?;
         self.inject_faults().await?;
         self.note("waiting for the program to finish");
         self.drain().await?;
@@ -219,26 +215,52 @@ impl Run<'_> {
         self.report.require_faults(self.options)
     }
 
-    /// Waits until the instances fetch. Earlier input would never reach a consumer with `auto.offset.reset=latest`.
-    async fn await_consumers(&mut self) -> Result<(), Stop> {
-        let (began, mut first) = (clock::mono(), None);
-        loop {
-            self.supervisor.sleep(Duration::from_millis(20)).await?;
-            let count = self
-                .gateway
-                .count_instances(|application, index| application.has_fetched(index));
-            let waited = clock::mono() - began;
-            if count > 0
-                && (count == self.options.instances()
-                    || waited > *first.get_or_insert(waited) * 2 + STANDBY_WAIT)
-            {
-                self.startup = waited;
-                return Ok(());
-            }
-            if waited > self.options.timeout {
-                return Err(self.never_started("fetch"));
-            }
+    fn finish(mut self, result: Result<(), Stop>) -> Result<(), Failure> {
+        let mut last_output = self.supervisor.last_output();
+        last_output.extend(
+            self.options
+                .load
+                .as_ref()
+                .map(|_| ("the load command".to_owned(), process::tail(&self.load.log))),
+        );
+        if let Some(index) = self.supervisor.hung {
+            let message = format!(
+                "{} stopped sending requests, and was restarted",
+                self.options.instance_name(index)
+            );
+            self.report.warnings.push(Warning::new("stalled", message));
         }
+        drop(self.supervisor);
+        self.report
+            .warnings
+            .extend(self.judge.warnings(result.is_ok()));
+        let cause = match (&result, self.gateway.state()) {
+            (Err(Stop::Violation(finding)), state) => {
+                let case = Case {
+                    options: self.options,
+                    history: &state.history,
+                    finding,
+                    faults: state.timeline.faults(),
+                    aborted: &self.feed.state().aborted,
+                    check_passed_at: self.judge.check_passed_at,
+                };
+                Some(case.explain())
+            }
+            _ => None,
+        };
+        self.report.finish(
+            result,
+            self.gateway,
+            self.judge.coverage(),
+            cause,
+            &last_output,
+        )
+    }
+
+    /// Starts or stops the input and the load.
+    fn set_flowing(&self, is_flowing: bool) {
+        self.feed.set_flowing(is_flowing);
+        self.load.is_wanted.set(is_flowing);
     }
 
     fn never_started(&self, action: &str) -> Stop {
@@ -263,7 +285,7 @@ impl Run<'_> {
     }
 
     fn note(&self, text: &str) {
-        report::progress(&format!(
+        say(&format!(
             "{:6.1} s  {}",
             self.gateway.now().as_secs_f64(),
             escape(text)

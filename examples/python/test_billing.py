@@ -11,6 +11,7 @@ def test_without_a_transaction_a_crash_bills_an_order_twice(highwater_test):
     result = highwater_test(BILLING, **OPTIONS, must_pass=False)
     assert result.verdict == "violation", str(result)
     assert result.violation.kind == "duplicated records"
+    assert "its offset was not committed" in result.violation.cause
 
 
 def test_with_a_transaction_each_order_is_billed_once(highwater_test):

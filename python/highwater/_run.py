@@ -21,6 +21,10 @@ class Violation:
     kind: str
     """Such as `lost records`, `duplicated records` or `check failed`."""
     message: str
+    cause: str = field(default="", compare=False)
+    """What the program did wrong, in a sentence."""
+    advice: str = field(default="", compare=False)
+    """What usually mends that."""
 
 
 @dataclass(frozen=True)
@@ -59,7 +63,10 @@ class Result:
     def __str__(self) -> str:
         lines = [f"highwater test: {self.verdict} (seed {self.seed}, {self.seconds:.0f} s)"]
         if self.violation:
+            lines += [line for line in (self.violation.cause, self.violation.advice) if line]
             lines.append(f"{self.violation.kind}: {self.violation.message}")
+        if reason := self.report.get("reason"):
+            lines.append(reason)
         lines += [f"warning ({warning.code}): {warning.message}" for warning in self.warnings]
         if self.out:
             lines.append(f"The report, the timeline and the instances' output are in {self.out}")
@@ -85,19 +92,25 @@ def as_list(values: str | Iterable[str]) -> list[str]:
 
 
 def run_test(
-    command: Sequence[StrPath],
+    command: Sequence[StrPath] = (),
     *,
-    reads: str | None = None,
-    writes: str | None = None,
+    config: StrPath | None = None,
+    reads: str | Iterable[str] | None = None,
+    writes: str | Iterable[str] | None = None,
+    also_writes: str | Iterable[str] = (),
+    join: bool = False,
+    load: str | None = None,
     expect: Literal["at-least-once", "at-most-once", "exactly-once"] | None = None,
     ordered: bool = False,
     instances: int | None = None,
     match: str | None = None,
     input: StrPath | None = None,
+    schema: StrPath | None = None,
     check: str | None = None,
     topics: str | Iterable[str] = (),
     settings: Mapping[str, object] | None = None,
     faults: str | Iterable[str] | None = None,
+    skip_faults: str | Iterable[str] = (),
     duration: str | float | None = None,
     seed: int | None = None,
     out: StrPath | None = None,
@@ -116,15 +129,17 @@ def run_test(
         raise TypeError("command must be a list, such as ['python', 'billing.py', '{bootstrap}']")
     directory = None if out is None else pathlib.Path(out).absolute()
     values = {
-        "reads": reads, "writes": writes, "expect": expect, "instances": instances, "match": match, "check": check, "seed": seed,
-        "input": None if input is None else os.path.abspath(input),
+        "load": load, "expect": expect, "instances": instances, "match": match, "check": check, "seed": seed,
+        **{name: os.path.abspath(path) for name, path in [("config", config), ("input", input), ("schema", schema)] if path is not None},
         "faults": None if faults is None else ",".join(as_list(faults)),
         "duration": f"{round(duration * 1000)}ms" if isinstance(duration, int | float) else duration,
         "out": directory,
     }
     options = [f"--{name}={value}" for name, value in values.items() if value is not None]
     options += ["--ordered"] if ordered else []
-    options += [f"--topic={topic}" for topic in as_list(topics)]
+    options += ["--join"] if join else []
+    lists = {"reads": reads, "writes": writes, "also-writes": also_writes, "topic": topics, "skip-faults": skip_faults}
+    options += [f"--{name}={value}" for name, given in lists.items() for value in as_list(given or ())]
     options += [f"--set={key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in (settings or {}).items()]
     words = ["test", "--output=json", *options, *arguments, "--", *(os.fspath(word) for word in command)]
 
@@ -141,7 +156,9 @@ def run_test(
     stderr = "".join(progress)
     try:
         report = json.loads(printed)
-        violation = report["violation"] and Violation(report["violation"]["kind"], report["violation"]["message"])
+        if violation := report["violation"]:
+            cause = violation.get("cause", {})
+            violation = Violation(violation["kind"], violation["message"], cause.get("text", ""), cause.get("advice", ""))
         warnings = tuple(WarningReport(warning["code"], warning["message"]) for warning in report["warnings"])
         return Result(report["verdict"], report["seed"], report["seconds"], violation, warnings, directory, report, stderr)
     except (ValueError, KeyError):

@@ -26,6 +26,8 @@ class Sandbox:
     """The value for the clients' `bootstrap.servers`."""
     api: str
     """The URL of the HTTP API."""
+    registry: str = ""
+    """The URL of the schema registry."""
 
     def status(self) -> dict[str, Any]:
         """Returns the nodes, the controller, the leaders and ISRs, the faults in force, and the number of dropped responses."""
@@ -122,4 +124,4 @@ def start(*arguments: str) -> Iterator[Sandbox]:
         if not line:
             raise SandboxError(f"highwater sandbox exited with status {process.wait()}: see its stderr")
         started = json.loads(line)
-        yield Sandbox(started["bootstrap"], started["api"])
+        yield Sandbox(started["bootstrap"], started["api"], started.get("registry", ""))

@@ -32,7 +32,7 @@ def highwater_test(tmp_path: pathlib.Path) -> Callable[..., Result]:
     """
     numbers = itertools.count(1)
 
-    def run(command: Sequence[StrPath], *, must_pass: bool = True, **options: Any) -> Result:
+    def run(command: Sequence[StrPath] = (), *, must_pass: bool = True, **options: Any) -> Result:
         __tracebackhide__ = True
         options.setdefault("out", tmp_path / f"highwater-{next(numbers)}")
         result = run_test(command, **options)

@@ -121,7 +121,7 @@ impl Printer {
 }
 
 /// Returns the object as text. Decoded JSON is appended as it is, because parsing it could reorder fields and round numbers.
-fn with_decoded(
+pub(crate) fn with_decoded(
     mut object: Map<String, Value>,
     decoded: Vec<(Part, Result<Decoded, String>)>,
 ) -> String {

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use highwater::http::{self, Limits, Service, StatusCode};
 use highwater_io_real::net;
 use serde_json::{Value, json};
 
 use super::http::{LIMITS, check_origin};
-use crate::schema::MAX_SCHEMA_BYTES;
+use crate::schema::{MAX_SCHEMA_BYTES, SchemaId};
 use crate::web;
 
 const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
@@ -182,9 +182,34 @@ impl Store {
 }
 
 #[derive(Default)]
-struct Registry(Mutex<Store>);
+pub(crate) struct Registry(Mutex<Store>);
 
 impl Registry {
+    fn store(&self) -> MutexGuard<'_, Store> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn register(
+        &self,
+        subject: &str,
+        format: &str,
+        schema: &str,
+    ) -> Result<(), &'static str> {
+        let body = json!({"schemaType": format, "schema": schema}).to_string();
+        self.store()
+            .register(subject, body.as_bytes())
+            .map(drop)
+            .map_err(|Rejection(.., why)| why)
+    }
+
+    pub(crate) fn contains(&self, id: SchemaId) -> bool {
+        let found = match id {
+            SchemaId::Number(id) => self.store().schema("id", &id.into()),
+            SchemaId::Guid(id) => self.store().schema("guid", &id.to_string().into()),
+        };
+        found.is_ok()
+    }
+
     fn handle(&self, request: &http::Request) -> Outcome {
         check_origin(request).map_err(|why| Rejection(StatusCode::FORBIDDEN, 403, why))?;
         let too_large = Rejection(
@@ -193,7 +218,7 @@ impl Registry {
             "the schema is too large",
         );
         let body = request.body().as_ref().ok_or(too_large)?;
-        let mut store = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut store = self.store();
         let found = store.respond(request.method().as_str(), request.uri().path(), body)?;
         let mut query = request.uri().query().unwrap_or_default().split('&');
         match query.any(|pair| pair == "format=serialized") {
@@ -227,12 +252,12 @@ fn encode(outcome: Result<Value, Rejection<'_>>) -> http::Response {
 }
 
 /// Serves connections until the listener breaks, and returns that error.
-pub(super) async fn serve(listener: net::Listener) -> io::Error {
+pub(crate) async fn serve(listener: net::Listener, registry: Arc<Registry>) -> io::Error {
     let limits = Limits {
         max_body_bytes: MAX_SCHEMA_BYTES,
         ..LIMITS
     };
-    http::serve(listener, None, limits, Arc::new(Registry::default())).await
+    http::serve(listener, None, limits, registry).await
 }
 
 #[cfg(test)]

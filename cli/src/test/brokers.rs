@@ -57,7 +57,7 @@ impl Run<'_> {
         }
         self.on_sandbox(|sandbox| sandbox.wait_until_stable())
             .await?;
-        self.await_progress(if self.options.reads.is_some() {
+        self.await_progress(if !self.options.is_source() {
             RECOVERY
         } else {
             Duration::ZERO

@@ -1,4 +1,4 @@
-//! The first phase of a test: faults, one at a time, until the schedule's essential ones are done and the time is over.
+//! The second phase of a test: faults, one at a time, until the schedule's essential ones are done and the time is over.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,17 +6,18 @@ use std::time::Duration;
 use highwater_io_real::clock;
 use highwater_sandbox::{Fault, FaultKind as BrokerFault};
 use highwater_testkit::timeline::Kind;
-use highwater_testkit::{Action, Aim, Episode, Point, PointKind, Schedule, Side, Timing, Warning};
+use highwater_testkit::{Action, Episode, PointKind, Schedule, Side, Target, Timing, Warning};
 
-use super::gateway::{Lane, instance_name};
+use super::gateway::Lane;
 use super::judge::Stop;
 use super::options::FaultKind;
+use super::plan::{self, Planned};
 use super::{NODES, Run};
 
 const TICK: Duration = Duration::from_millis(2);
 
 /// How long a fault waits for its request. It is longer than the default `auto.commit.interval.ms`.
-const REQUEST_WAIT: Duration = Duration::from_secs(7);
+pub(super) const REQUEST_WAIT: Duration = Duration::from_secs(7);
 
 /// A request that has not come after this time is taken for one that an instance sends only when it starts or stops.
 const RARE_REQUEST: Duration = Duration::from_millis(500);
@@ -42,7 +43,7 @@ const MAX_FALSE_ALARMS: usize = 3;
 #[derive(Default)]
 struct Progress {
     round: u64,
-    tried: BTreeSet<Aim>,
+    tried: BTreeSet<Planned>,
     since_broker_fault: usize,
     broker_faults: usize,
     false_alarms: usize,
@@ -72,13 +73,12 @@ impl Run<'_> {
             last_drain: began,
             ..Progress::default()
         };
-        self.await_first_commit().await?;
         while !self.is_out_of_work() {
             let has_time = clock::mono() < began + self.options.duration;
             let untried = self.untried(&progress);
             let essential = untried
                 .iter()
-                .filter(|aim| aim.is_essential() && progress.round == 0)
+                .filter(|planned| planned.aim.is_essential() && progress.round == 0)
                 .count();
             let is_broker_due = progress.since_broker_fault >= BROKER_INTERVAL
                 || essential == 0 && (progress.broker_faults == 0 || untried.is_empty());
@@ -94,15 +94,15 @@ impl Run<'_> {
                     (0, progress.broker_faults + 1);
             } else if essential == 0 && !has_time {
                 break;
-            } else if let Some(aim) = untried.first() {
+            } else if let Some(planned) = untried.first() {
                 self.try_fault(
-                    aim,
+                    planned,
                     progress.round,
                     (began + self.options.duration).saturating_sub(clock::mono()),
                     essential,
                 )
                 .await?;
-                progress.tried.insert(aim.clone());
+                progress.tried.insert(planned.clone());
                 progress.since_broker_fault += 1;
             } else {
                 self.supervisor.sleep(Duration::from_millis(200)).await?;
@@ -120,74 +120,37 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Lets the input flow until the program has committed each partition, or for as long as that usually takes. An earlier fault would
-    /// make a new group with `auto.offset.reset=latest` skip records.
-    async fn await_first_commit(&mut self) -> Result<(), Stop> {
-        if self.options.reads.is_none() {
-            return Ok(());
-        }
-        self.groups.configure_share_groups().await?;
-        self.feed.set_flowing(true);
-        self.feed.burst();
-        let deadline = clock::mono() + REQUEST_WAIT + self.startup;
-        let partitions = self.options.reads.as_ref().map_or(0, |(_, count)| *count);
-        while !(0..partitions).all(|partition| self.groups.has_committed(partition))
-            && clock::mono() < deadline
-        {
-            self.supervisor.sleep(Duration::from_millis(20)).await?;
-        }
-        Ok(())
-    }
-
     fn is_out_of_work(&self) -> bool {
-        self.supervisor.is_finished() || self.feed.is_exhausted()
+        self.supervisor.is_finished()
+            || self.feed.is_exhausted()
+            || self.options.reads.is_empty() && self.load.is_finished.get()
     }
 
-    fn untried(&self, progress: &Progress) -> Vec<Aim> {
-        let mut points = self.gateway.state().application.points(None);
-        // A program that only produces may finish within milliseconds, so its first fault must be armed before its first request.
-        if self.options.reads.is_none() {
-            points.insert(Point::new(PointKind::Write, "Produce"));
-        }
-        let mut aims = Schedule::new(self.seed.wrapping_add(progress.round))
-            .with_other_effects(self.options.check.is_some())
-            .aims(&points);
-        let is_covered = |aim: &Aim| {
-            self.options.reads.is_none()
-                && aim.point.kind == PointKind::UnsafeWrite
-                && aim.action != Action::LoseUnreplicated
-        };
-        aims.retain(|aim| {
-            self.options.has_fault(FaultKind::of(aim.action))
-                && !progress.tried.contains(aim)
-                && !is_covered(aim)
-        });
-        // It is in the schedule only if a write lacks `acks=all`, and then it nearly always finds a loss.
-        aims.sort_by_key(|aim| aim.action != Action::LoseUnreplicated);
-        if self.options.reads.is_none() {
-            // For the same reason, those come first after which a correct program still has all of its work to do.
-            aims.sort_by_key(|aim| {
-                (
-                    !aim.is_essential(),
-                    !matches!(aim.action, Action::FatalError),
-                    aim.side != Side::Before,
-                )
-            });
-        }
-        aims
+    fn untried(&self, progress: &Progress) -> Vec<Planned> {
+        let mut faults = plan::round(
+            self.options,
+            &self.gateway.state().application,
+            self.seed.wrapping_add(progress.round),
+        );
+        faults.retain(|planned| !progress.tried.contains(planned));
+        faults
     }
 
     /// Arms a fault, waits until it strikes, and runs its episode.
     async fn try_fault(
         &mut self,
-        aim: &Aim,
+        planned: &Planned,
         round: u64,
         time_left: Duration,
         essential: usize,
     ) -> Result<(), Stop> {
+        let (aim, instances) = (
+            &planned.aim,
+            &self.options.programs[planned.program].indexes,
+        );
         let random = Schedule::new(self.seed.wrapping_add(round)).number(aim);
         let is_signal = matches!(aim.action, Action::Kill | Action::Pause | Action::Terminate);
-        let recovery = if self.options.reads.is_none() && is_signal {
+        let recovery = if self.options.is_source() && is_signal {
             Duration::ZERO
         } else {
             RECOVERY + 3 * self.startup
@@ -196,12 +159,17 @@ impl Run<'_> {
             .filter(|delay| *delay < time_left)
             .unwrap_or(DELAYS[0]);
         let mut timing = Timing::new(delay, TAKEOVER + self.startup, recovery);
-        timing.min_records = if self.feed.can_burst() { 2 } else { 1 };
-        let ticket = self
-            .gateway
-            .state()
-            .application
-            .arm(aim.clone(), None, timing, random);
+        timing.min_records = if self.feed.can_burst() && self.options.programs.len() == 1 {
+            2
+        } else {
+            1
+        };
+        let ticket = self.gateway.state().application.arm_at(
+            aim.clone(),
+            Target::new(instances.clone(), planned.topic.clone()),
+            timing,
+            random,
+        );
         self.feed.burst();
         self.feed.set_pressure(
             (aim.point.kind, aim.side, aim.action)
@@ -227,10 +195,12 @@ impl Run<'_> {
             }
             if aim.point.kind == PointKind::OtherRequest
                 && waited > RARE_REQUEST
+                && !self.options.skips(FaultKind::Sigterm)
+                && self.options.programs[planned.program].allows(FaultKind::Sigterm)
                 && !std::mem::replace(&mut is_provoked, true)
             {
                 self.supervisor
-                    .terminate(random as usize % self.options.instances(), false);
+                    .terminate(instances.start + random as usize % instances.len(), false);
             }
             self.supervisor.sleep(TICK).await?;
             if self.startup.is_zero()
@@ -244,10 +214,10 @@ impl Run<'_> {
         }
         self.feed.set_pressure(false);
         let Some(episode) = self.gateway.state().application.disarm(ticket) else {
-            self.report.unreached.push(aim.clone());
+            self.report.unreached.push(planned.clone());
             return Ok(());
         };
-        let words = aim.describe(&instance_name(episode.instance()));
+        let words = planned.describe(&self.options.instance_name(episode.instance()));
         self.record_fault(
             Lane::Instance(episode.instance()),
             FaultKind::of(aim.action),
@@ -260,7 +230,7 @@ impl Run<'_> {
     async fn run_episode(&mut self, mut episode: Episode) -> Result<(), Stop> {
         let index = episode.instance();
         loop {
-            let has_ended = self.options.reads.is_none() && !self.supervisor.is_running(index);
+            let has_ended = self.options.is_source() && !self.supervisor.is_running(index);
             let operation = match episode.is_recovering() && (has_ended || self.is_out_of_work()) {
                 true => None,
                 false => episode.next(&mut self.gateway.state().application, self.gateway.now()),
@@ -276,11 +246,11 @@ impl Run<'_> {
 
     /// Restarts a program that has stopped processing its input, as an operator would, and gives up if that does not help.
     async fn watch(&mut self, progress: &mut Progress) -> Result<(), Stop> {
-        let processed = self
-            .options
-            .reads
-            .as_ref()
-            .map_or(0, |(topic, _)| self.gateway.processed(topic));
+        let processed = if self.options.reads.is_empty() {
+            0
+        } else {
+            self.gateway.processed(self.options)
+        };
         // A program that neither commits nor writes shows no progress at all.
         if processed == 0 || processed > progress.processed {
             (
@@ -345,7 +315,7 @@ impl Run<'_> {
     async fn judge_so_far(&mut self, progress: &mut Progress) -> Result<(), Stop> {
         self.groups.configure_share_groups().await?;
         self.judge.output.read().await?;
-        if self.options.reads.is_none() {
+        if self.options.is_source() {
             return self.judge.compare().map(drop);
         }
         let mut is_suspect =
@@ -371,7 +341,7 @@ impl Run<'_> {
                 clock::mono(),
             );
             progress.last_progress = clock::mono();
-            self.feed.set_flowing(true);
+            self.set_flowing(true);
         }
         Ok(())
     }

@@ -17,8 +17,14 @@ use highwater_testkit::timeline::{Kind, Role, Timeline};
 use highwater_testkit::{Application, Conversation, Direction, Forward, quoted};
 use tokio::sync::watch;
 
+use super::cause::{History, Step};
+use super::codec::Codec;
+use super::file::Program;
 use super::{NODES, Options};
 use crate::out::Failure;
+
+/// The first bytes of a TLS handshake.
+const CLIENT_HELLO: [u8; 2] = [0x16, 0x03];
 
 const READ_BYTES: usize = 16 << 10;
 
@@ -45,6 +51,10 @@ pub(super) struct Gate {
 #[derive(Debug)]
 pub(super) struct Endpoint {
     pub(super) bootstrap: String,
+    /// A free port for the instance itself to listen on.
+    pub(super) port: u16,
+    /// The security protocol that it has tried, which the brokers do not offer.
+    pub(super) security: Option<&'static str>,
     /// The connections that the instance has not closed.
     pub(super) connections: usize,
     /// When it last sent anything.
@@ -57,6 +67,7 @@ pub(super) struct State {
     pub(super) application: Application,
     pub(super) timeline: Timeline<Lane>,
     pub(super) endpoints: Vec<Endpoint>,
+    pub(super) history: History,
 }
 
 #[derive(Clone, Debug)]
@@ -86,23 +97,32 @@ async fn read(reader: &mut Reader, buffer: &mut BytesMut) -> Option<usize> {
     reader.read(buffer).await.ok()
 }
 
-pub(super) fn instance_name(index: usize) -> String {
-    format!("instance {}", index + 1)
-}
-
 impl Gateway {
-    pub(super) async fn start(options: &Options, sandbox: &Sandbox) -> Result<Self, Failure> {
-        let (input, output) = (options.input_matcher(), options.output_matcher());
-        let (reads, writes) = (options.reads.clone(), options.writes.clone());
-        let identify = move |topic: &str, record: &_| match topic {
-            _ if reads.iter().any(|(name, _)| name == topic) => input.id(record),
-            _ if writes.iter().any(|(name, _)| name == topic) => output.id(record),
-            _ => None,
+    pub(super) async fn start(
+        options: &Options,
+        sandbox: &Sandbox,
+        codec: Arc<Codec>,
+    ) -> Result<Self, Failure> {
+        let tables = Vec::from_iter(
+            options
+                .details
+                .keys()
+                .filter(|topic| options.is_lookup(topic))
+                .cloned(),
+        );
+        let identify = move |topic: &str, record: &_| {
+            codec
+                .id(topic, record)
+                .filter(|_| tables.iter().all(|table| table != topic))
         };
+        let failed = |error| Failure::Said(format!("cannot open a port: {error}"));
+        // They stay open until all ports are chosen, so that no port is chosen twice.
+        let mut reserved = Vec::new();
         let mut state = State {
             application: Application::new(identify, true),
             timeline: Timeline::default(),
             endpoints: Vec::new(),
+            history: History::default(),
         };
         state.timeline.add_lane(Lane::Test, "test", Role::Client);
         (1..=NODES).for_each(|node| {
@@ -122,24 +142,25 @@ impl Gateway {
                     node,
                     broker: sandbox.address(node)?,
                 };
-                let address = gateway
-                    .listen(route)
-                    .await
-                    .map_err(|error| Failure::Said(format!("cannot open a port: {error}")))?;
+                let address = gateway.listen(route).await.map_err(failed)?;
                 ports.insert(route.broker.port().into(), address.port().into());
                 addresses.push(address.to_string());
             }
+            let (own, listener) = crate::sandbox::listen(None).await.map_err(failed)?;
+            reserved.push(listener);
             let mut state = gateway.state();
             state
                 .application
-                .add_instance(&instance_name(instance), ports);
+                .add_instance(&options.instance_name(instance), ports);
             state.timeline.add_lane(
                 Lane::Instance(instance),
-                &instance_name(instance),
+                &options.instance_name(instance),
                 Role::Client,
             );
             state.endpoints.push(Endpoint {
                 bootstrap: addresses.join(","),
+                port: own.port(),
+                security: None,
                 connections: 0,
                 last_request: None,
                 gate: watch::Sender::default(),
@@ -168,21 +189,31 @@ impl Gateway {
             .count()
     }
 
-    /// Estimates how many records of the input topic the program has processed, from what it has committed or written.
-    pub(super) fn processed(&self, topic: &str) -> usize {
+    pub(super) fn has_connected(&self, program: &Program) -> bool {
+        self.count_instances(|application, index| {
+            program.indexes.contains(&index) && !application.points(Some(index)).is_empty()
+        }) > 0
+    }
+
+    /// Estimates how many input records the program has processed, from what it has committed or written.
+    pub(super) fn processed(&self, options: &Options) -> usize {
         let application = &self.state().application;
-        let committed = application.committed().values().map(|offsets| {
-            offsets
-                .iter()
-                .filter(|((name, _), _)| name == topic)
-                .fold(0_usize, |sum, (_, offset)| {
-                    sum.saturating_add((*offset).max(0) as usize)
-                })
+        let committed = options.inputs().filter_map(|(topic, _)| {
+            let groups = application.committed().values().map(|offsets| {
+                let offsets = offsets.iter().filter(|((name, _), _)| name == topic);
+                offsets
+                    .map(|(_, offset)| (*offset).max(0) as usize)
+                    .fold(0, usize::saturating_add)
+            });
+            groups.max()
         });
+        let written = options
+            .writes
+            .iter()
+            .filter_map(|(topic, _)| application.sent().get(topic));
         committed
-            .chain([application.sent().values().map(BTreeMap::len).sum()])
-            .max()
-            .unwrap_or(0)
+            .fold(0, usize::saturating_add)
+            .max(written.map(BTreeMap::len).sum())
     }
 
     /// Adds a line to the story of an input record.
@@ -257,6 +288,12 @@ impl Gateway {
                 .gate
                 .subscribe(),
         );
+        if direction == Direction::ToBroker
+            && read(&mut reader, &mut buffer).await? > 0
+            && buffer.starts_with(&CLIENT_HELLO)
+        {
+            self.state().endpoints[connection.route.instance].security = Some("TLS");
+        }
         while !buffer.is_empty() || read(&mut reader, &mut buffer).await? > 0 {
             let before = *gate.borrow();
             for forward in self.observe(connection, direction, &buffer.split()) {
@@ -311,6 +348,9 @@ impl Gateway {
         }
         for forward in &mut forwards {
             if let Some(text) = forward.description.take() {
+                if text.starts_with("SaslHandshake") {
+                    state.endpoints[route.instance].security = Some("SASL");
+                }
                 state.timeline.push(
                     now,
                     to,
@@ -332,6 +372,12 @@ impl Gateway {
                 None,
                 note.to_string(),
             );
+            state.history.steps.entry(note.id).or_default().push(Step {
+                time: now,
+                instance: note.instance,
+                topic: note.topic,
+                event: note.event,
+            });
         }
         forwards
     }

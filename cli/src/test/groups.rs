@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use highwater_client::{Client, Whom};
 use highwater_core::Offset;
-use highwater_testkit::{Leave, Operation, Protocol};
+use highwater_testkit::{Leave, Operation, Partition, Protocol};
 
+use super::Options;
 use super::gateway::Gateway;
 use super::judge::Stop;
 use crate::ops::share::start_offsets;
@@ -17,25 +18,28 @@ const SHARE_CONFIGS: [(&str, &str); 2] = [
     ("share.isolation.level", "read_committed"),
 ];
 
-/// The groups that read the input topic.
+/// The groups that read the inputs.
 pub(super) struct Groups<'a> {
-    topic: &'a str,
+    options: &'a Options,
     gateway: &'a Gateway,
     client: Client,
     share_groups: BTreeSet<String>,
 }
 
 /// Returns how many offsets lie between a position and the end, over all partitions.
-fn behind(ends: &BTreeMap<i32, Offset>, position: impl Fn(i32, Offset) -> Offset) -> usize {
+fn behind(
+    ends: &BTreeMap<Partition, Offset>,
+    position: impl Fn(&Partition, Offset) -> Offset,
+) -> usize {
     ends.iter()
-        .map(|(partition, end)| (end - position(*partition, *end).min(*end).max(0)).max(0) as usize)
+        .map(|(partition, end)| (end - position(partition, *end).min(*end).max(0)).max(0) as usize)
         .sum()
 }
 
 impl<'a> Groups<'a> {
-    pub(super) fn new(topic: &'a str, gateway: &'a Gateway, client: Client) -> Self {
+    pub(super) fn new(options: &'a Options, gateway: &'a Gateway, client: Client) -> Self {
         Self {
-            topic,
+            options,
             gateway,
             client,
             share_groups: BTreeSet::new(),
@@ -57,60 +61,62 @@ impl<'a> Groups<'a> {
         Ok(())
     }
 
-    fn committing_groups(&self) -> Vec<String> {
+    fn committing_groups(&self, input: &str) -> Vec<String> {
         let application = &self.gateway.state().application;
         let groups = application
             .committed()
             .iter()
-            .filter(|(_, offsets)| offsets.keys().any(|(topic, _)| topic == self.topic));
+            .filter(|(_, offsets)| offsets.keys().any(|(topic, _)| topic == input));
         groups.map(|(group, _)| group.clone()).collect()
     }
 
     pub(super) fn has_commits(&self) -> bool {
-        !self.committing_groups().is_empty()
+        self.options
+            .inputs()
+            .all(|(topic, _)| !self.committing_groups(topic).is_empty())
     }
 
-    /// Returns true if some group has been seen to commit this partition.
-    pub(super) fn has_committed(&self, partition: i32) -> bool {
-        let partition = (self.topic.to_owned(), partition);
+    /// Returns true if some group has been seen to commit this partition up to `offset`.
+    pub(super) fn has_committed(&self, partition: &Partition, offset: Offset) -> bool {
         self.gateway
             .state()
             .application
             .committed()
             .values()
-            .any(|offsets| offsets.contains_key(&partition))
+            .any(|offsets| offsets.get(partition) >= Some(&offset))
     }
 
     /// Returns how many offsets below `ends` the slowest group has not committed.
-    pub(super) async fn lag(&mut self, ends: &BTreeMap<i32, Offset>) -> Result<usize, Stop> {
-        let mut lag = 0;
-        for group in &self.committing_groups() {
-            let committed = match self.share_groups.contains(group) {
-                true => start_offsets(&mut self.client, group)
-                    .await
-                    .unwrap_or_default(),
-                false => self.client.committed(group).await?,
-            };
-            lag = lag.max(behind(ends, |partition, _| {
-                committed
-                    .get(self.topic)
-                    .and_then(|offsets| offsets.get(&partition).copied())
-                    .unwrap_or(0)
-            }));
+    pub(super) async fn lag(&mut self, ends: &BTreeMap<Partition, Offset>) -> Result<usize, Stop> {
+        let mut total = 0;
+        for (topic, _) in self.options.inputs() {
+            let mut lag = 0;
+            for group in &self.committing_groups(topic) {
+                let committed = match self.share_groups.contains(group) {
+                    true => start_offsets(&mut self.client, group)
+                        .await
+                        .unwrap_or_default(),
+                    false => self.client.committed(group).await?,
+                };
+                lag = lag.max(behind(ends, |(name, partition), end| match name == topic {
+                    true => committed
+                        .get(topic)
+                        .and_then(|offsets| offsets.get(partition).copied())
+                        .unwrap_or(0),
+                    false => end,
+                }));
+            }
+            total += lag;
         }
-        Ok(lag)
+        Ok(total)
     }
 
     /// Returns how many offsets below `ends` the running instances had before them when they started. For a program that keeps its
     /// offsets in a database, that is the only true sign of its position.
-    pub(super) fn backlog_at_start(&self, ends: &BTreeMap<i32, Offset>) -> usize {
+    pub(super) fn backlog_at_start(&self, ends: &BTreeMap<Partition, Offset>) -> usize {
         let has_commits = self.has_commits();
         behind(ends, |partition, end| {
-            let position = self
-                .gateway
-                .state()
-                .application
-                .first_position(&(self.topic.to_owned(), partition));
+            let position = self.gateway.state().application.first_position(partition);
             // A share group does not fetch by offset.
             position.unwrap_or(if has_commits { end } else { 0 })
         })

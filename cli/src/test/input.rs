@@ -1,27 +1,45 @@
 //! The source of the input records: generated ones, or those of the user's file.
 
 use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_batches::{Header, Record};
 use highwater_testkit::quoted;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::Options;
-use super::matcher::Matcher;
+use super::codec::Codec;
+use super::matcher::{Matcher, members};
+use super::options::Topic;
 use crate::out::Failure;
 use crate::{record_json, text, time};
 
-const COUNTER: &str = "{n}";
+pub(super) const COUNTER: &str = "{n}";
 
 /// With `--ordered`, generated records have this many keys. A burst of input then has several records of one key.
 const ORDERED_KEYS: u64 = 5;
 
+/// The counter of records that must leave no gap in the other records' numbers begins here.
+const FIRST_SPARE: u64 = 1_000_000_000;
+
+/// Neither UTF-8, nor JSON, nor a frame with a schema ID.
+const MALFORMED: &[u8] = b"\xff{\"malformed";
+
 /// An input record, with its ID and the partition that its line names.
 pub(super) type Item = (Bytes, Record, Option<i32>);
 
-#[derive(Debug)]
 pub(super) struct Input {
+    /// Empty for the file of a program that only produces.
+    topic: String,
+    /// The start of a generated ID.
+    prefix: String,
+    codec: Arc<Codec>,
+    /// True if other inputs count in step with this one.
+    has_siblings: bool,
+    spares: u64,
     /// The user's lines, or none for generated records.
     lines: Vec<String>,
     is_endless: bool,
@@ -32,50 +50,85 @@ pub(super) struct Input {
 
 impl Input {
     /// Reads the user's file, if there is one, and checks that each record has an ID of its own.
-    pub(super) fn open(options: &Options) -> Result<Self, Failure> {
+    pub(super) fn open(
+        options: &Options,
+        topic: Option<&Topic>,
+        codec: &Arc<Codec>,
+    ) -> Result<Self, Failure> {
+        let name = topic.map_or("", |(name, _)| name);
         let mut input = Self {
+            topic: name.to_owned(),
+            prefix: if options.join || options.inputs().next() == topic {
+                "record"
+            } else {
+                name
+            }
+            .to_owned(),
+            codec: Arc::clone(codec),
+            has_siblings: options.reads.len() > 1,
+            spares: 0,
             lines: Vec::new(),
             is_endless: true,
             is_ordered: options.ordered,
-            matcher: options.input_matcher(),
+            matcher: topic.map_or_else(|| options.input_matcher(), |_| options.matcher(name)),
             taken: 0,
         };
-        let Some(path) = &options.input else {
-            if options.reads.is_some() {
-                let rules = "generated records have a key, a header `id`, and the JSON fields id, key and number";
-                let repeats = options.ordered
-                    && [Matcher::Key, Matcher::Json("key".to_owned())].contains(&input.matcher);
-                input
-                    .item(0)
-                    .map_err(|why| Failure::Said(format!("{why}; {rules}")))?;
-                if repeats {
-                    return Err(Failure::Said("keys repeat with --ordered, so they cannot identify a record: use --match json:id".to_owned()));
-                }
-            }
-            return Ok(input);
+        let path = match topic {
+            Some(_) => options
+                .details
+                .get(name)
+                .and_then(|details| details.input.as_ref()),
+            None => options.input.as_ref(),
         };
+        match path {
+            Some(path) => input.read(path, topic)?,
+            None => input.check_generated()?,
+        }
+        if options.is_lookup(name) && input.is_endless {
+            return Err(Failure::Said(format!(
+                "the lookup table {name} needs an input file without {COUNTER}"
+            )));
+        }
+        Ok(input)
+    }
+
+    fn check_generated(&self) -> Result<(), Failure> {
+        let rules = "without --input, records have a key, a header `id`, and the JSON fields id, key and number";
+        self.item(0)
+            .map_err(|why| Failure::Said(format!("{why}; {rules}")))?;
+        if self.is_ordered
+            && [Matcher::Key, Matcher::Json("key".to_owned())].contains(&self.matcher)
+        {
+            return Err(Failure::Said(
+                "keys repeat with --ordered, so they cannot identify a record: use --match json:id"
+                    .to_owned(),
+            ));
+        }
+        Ok(())
+    }
+
+    fn read(&mut self, path: &Path, topic: Option<&Topic>) -> Result<(), Failure> {
         let content = text::read(path).map_err(Failure::Said)?;
         let numbers;
-        (numbers, input.lines) = text::content_lines(&content)
+        (numbers, self.lines) = text::content_lines(&content)
             .map(|(number, line)| (number, line.to_owned()))
             .unzip::<_, _, Vec<_>, _>();
         if numbers.is_empty() {
             return Err(Failure::Said(format!("{} has no records", path.display())));
         }
-        input.is_endless =
-            options.reads.is_some() && input.lines.iter().any(|line| line.contains(COUNTER));
+        self.is_endless = topic.is_some() && self.lines.iter().any(|line| line.contains(COUNTER));
         let mut seen = BTreeMap::new();
         // Two rounds show an ID that lacks the counter.
         for (index, number) in (0..).zip(
             numbers
                 .iter()
                 .cycle()
-                .take(numbers.len() * if input.is_endless { 2 } else { 1 }),
+                .take(numbers.len() * if self.is_endless { 2 } else { 1 }),
         ) {
             let invalid =
                 |why: String| Failure::Said(format!("{}, line {number}: {why}", path.display()));
-            let (id, _, partition) = input.item(index).map_err(invalid)?;
-            if let (Some(partition), Some((topic, count))) = (partition, &options.reads)
+            let (id, _, partition) = self.item(index).map_err(invalid)?;
+            if let (Some(partition), Some((topic, count))) = (partition, topic)
                 && partition >= *count
             {
                 return Err(invalid(format!(
@@ -90,7 +143,7 @@ impl Input {
                 return Err(invalid(why));
             }
         }
-        Ok(input)
+        Ok(())
     }
 
     /// Returns the number of records that are left, or `None` if there is no end.
@@ -100,13 +153,41 @@ impl Input {
 
     /// Returns the next record. An aborted record of a limited input comes again, so that all of the user's records are committed.
     pub(super) fn next(&mut self, is_aborted: bool) -> Option<Result<Item, String>> {
+        if is_aborted && self.is_endless && self.has_siblings {
+            return Some(self.spare());
+        }
         let item = (self.remaining() != Some(0)).then(|| self.item(self.taken))?;
         self.taken += u64::from(self.is_endless || !is_aborted);
         Some(item)
     }
 
+    fn spare(&mut self) -> Result<Item, String> {
+        self.spares += 1;
+        self.item(FIRST_SPARE + self.spares)
+    }
+
+    /// Returns a record whose value no program can parse. Its key and its headers are valid if the input has a counter.
+    pub(super) fn malformed(&mut self) -> Result<Item, String> {
+        let mut record = match self.is_endless {
+            true => self.spare()?.1,
+            false => Record {
+                key: Some("malformed".into()),
+                timestamp: time::now(),
+                ..Record::default()
+            },
+        };
+        record.value = Some(MALFORMED.into());
+        Ok((
+            self.codec
+                .id(&self.topic, &record)
+                .unwrap_or_else(|| MALFORMED.into()),
+            record,
+            None,
+        ))
+    }
+
     fn item(&self, index: u64) -> Result<Item, String> {
-        let (record, partition) = match self
+        let (mut record, partition) = match self
             .lines
             .get((index % self.lines.len().max(1) as u64) as usize)
         {
@@ -116,7 +197,8 @@ impl Input {
             Some(line) => parse(line)?,
             None => (self.generate(index + 1), None),
         };
-        let id = self.matcher.id(&record).ok_or_else(|| {
+        self.codec.encode(&self.topic, &mut record)?;
+        let id = self.codec.id(&self.topic, &record).ok_or_else(|| {
             format!(
                 "the record has no {}: say what identifies it with --match",
                 self.matcher
@@ -126,7 +208,7 @@ impl Input {
     }
 
     fn generate(&self, number: u64) -> Record {
-        let id = format!("record-{number}");
+        let id = format!("{}-{number}", self.prefix);
         let key = if self.is_ordered {
             format!("key-{}", number % ORDERED_KEYS)
         } else {
@@ -149,16 +231,18 @@ impl Input {
     }
 }
 
-/// Parses a record as `highwater produce` reads it, except that the value may also be JSON. Any other line is the value.
+/// Parses a record as `highwater produce` reads it, except that the key and the value may also be JSON, which stays as it is written.
+/// Any other line is the value.
 fn parse(line: &str) -> Result<(Record, Option<i32>), String> {
-    let mut document: Value = serde_json::from_str(line).map_err(|error| {
+    serde_json::from_str::<&RawValue>(line).map_err(|error| {
         format!(
             "not JSON at column {}: each line must be one JSON value",
             error.column()
         )
     })?;
-    let has = |fields: &[&str]| fields.iter().any(|field| document.get(field).is_some());
-    let is_only_value = document.as_object().is_some_and(|fields| fields.len() == 1);
+    let members = members(line).unwrap_or_default();
+    let has = |fields: &[&str]| fields.iter().any(|field| members.contains_key(*field));
+    let is_only_value = members.len() == 1;
     if !has(&["value", "value_base64"])
         || !(is_only_value || has(&["key", "key_base64", "headers", "partition"]))
     {
@@ -171,11 +255,16 @@ fn parse(line: &str) -> Result<(Record, Option<i32>), String> {
             None,
         ));
     }
-    if let Some(value) = document
-        .get_mut("value")
-        .filter(|value| !value.is_string() && !value.is_null())
-    {
-        *value = value.to_string().into();
+    let mut document = json!({});
+    for (name, raw) in members {
+        let is_json = matches!(&*name, "key" | "value") && !raw.get().starts_with(['"', 'n']);
+        document[&name] = match is_json {
+            true => raw.get().into(),
+            false => raw
+                .get()
+                .parse::<Value>()
+                .map_err(|error| format!("{name}: {error}"))?,
+        };
     }
     record_json::parse(document, time::now()).map_err(|why| {
         format!(r#"{why}; to make the whole line the value, write {{"value": LINE}}"#)
@@ -195,7 +284,7 @@ mod tests {
         );
         assert_eq!(
             parsed(r#"{"key":"k","value":{"id": 1}}"#),
-            Ok((Some("k".into()), r#"{"id":1}"#.into()))
+            Ok((Some("k".into()), r#"{"id": 1}"#.into()))
         );
         assert_eq!(
             parsed(r#"{"id": 1.10}"#),

@@ -1,25 +1,70 @@
 //! Compares the program's output with its input.
 
+mod coverage;
+mod doubts;
+mod expected;
+
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_client::Error;
-use highwater_testkit::delivery::{Checker, Entry, Kind};
+use highwater_testkit::delivery::{Checker, Kind};
 use highwater_testkit::{Warning, quoted};
+
+pub(super) use coverage::Coverage;
 
 use super::Options;
 use super::feed::{Fed, Feed};
-use super::gateway::{Gateway, instance_name};
-use super::options::Guarantee;
+use super::gateway::Gateway;
+use super::options::{Guarantee, Topic};
 use super::output::Output;
+
+/// The key of the marker that aborts a transaction. Some clients deliver it as a record.
+pub(super) const ABORT_MARKER: &[u8] = &[0; 4];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Problem {
+    Delivery(Kind),
+    Aborted,
+    Fencing,
+    Check,
+    Malformed,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Delivery(kind) => kind.fmt(f),
+            Self::Aborted => f.write_str("aborted records"),
+            Self::Fencing => f.write_str("instances fence each other"),
+            Self::Check => f.write_str("check failed"),
+            Self::Malformed => f.write_str("blocked by a malformed record"),
+        }
+    }
+}
 
 /// Something that is wrong with the program's effects.
 #[derive(Clone, Debug)]
 pub(super) struct Finding {
-    pub(super) kind: String,
+    pub(super) kind: Problem,
     pub(super) message: String,
     /// The record that shows it.
     pub(super) id: Option<Bytes>,
+    /// The topics of the output that is wrong, if it is one.
+    pub(super) topics: Vec<Topic>,
+}
+
+impl Finding {
+    pub(super) fn new(kind: Problem, message: String, id: Option<Bytes>) -> Self {
+        Self {
+            kind,
+            message,
+            id,
+            topics: Vec::new(),
+        }
+    }
 }
 
 /// Why a test does not pass.
@@ -38,17 +83,23 @@ impl From<Error> for Stop {
 pub(super) struct Judge<'a> {
     options: &'a Options,
     gateway: &'a Gateway,
-    feed: &'a Feed,
+    feed: &'a Feed<'a>,
     pub(super) output: Output<'a>,
+    /// When the user's check last passed.
+    pub(super) check_passed_at: Option<Duration>,
     /// For a program that only produces: how many records it had sent to each topic when the faults ended.
     expected_counts: Option<BTreeMap<String, usize>>,
+}
+
+pub(super) fn names<'a>(topics: impl IntoIterator<Item = &'a Topic>, separator: &str) -> String {
+    Vec::from_iter(topics.into_iter().map(|(topic, _)| topic.as_str())).join(separator)
 }
 
 impl<'a> Judge<'a> {
     pub(super) fn new(
         options: &'a Options,
         gateway: &'a Gateway,
-        feed: &'a Feed,
+        feed: &'a Feed<'a>,
         output: Output<'a>,
     ) -> Self {
         Self {
@@ -56,118 +107,31 @@ impl<'a> Judge<'a> {
             gateway,
             feed,
             output,
+            check_passed_at: None,
             expected_counts: None,
         }
     }
 
-    /// Ends the list of records that a program which only produces must write.
-    pub(super) fn close_expectations(&mut self) {
-        let sent = self
-            .gateway
-            .state()
-            .application
-            .sent()
-            .iter()
-            .map(|(topic, sent)| (topic.clone(), sent.len()))
-            .collect();
-        self.expected_counts = Some(sent);
-    }
-
-    /// Returns the records that need an output.
-    fn expected(&self) -> Vec<Entry> {
-        let entry = |fed: &Fed| match &self.options.reads {
-            Some((topic, _)) => Entry::record(
-                fed.id.clone(),
-                fed.record.key.clone(),
-                (topic, fed.partition, fed.record.offset),
-                fed.record.timestamp,
-            ),
-            None => keyed(
-                Entry::new(fed.id.clone(), "--input".to_owned(), "file".to_owned(), 0),
-                &fed.record.key,
-            ),
-        };
-        if self.options.reads.is_some() || self.options.input.is_some() {
-            return self.feed.state().records.iter().map(entry).collect();
-        }
-        let mut entries = Vec::new();
-        let state = self.gateway.state();
-        for (topic, sent) in state.application.sent() {
-            let count = self
-                .expected_counts
-                .as_ref()
-                .map_or(usize::MAX, |counts| counts.get(topic).copied().unwrap_or(0));
-            // With a check, the user says which records are owed, and only a broken acknowledgement is certainly wrong.
-            let owed = sent.iter().filter(|(id, sent)| {
-                self.output.ids.contains(*id)
-                    || sent.rank < count && (sent.is_acknowledged || self.options.check.is_none())
-            });
-            entries.extend(owed.map(|(id, sent)| {
-                let entry = Entry::new(
-                    id.clone(),
-                    format!("sent by {}", instance_name(sent.instance)),
-                    format!("to {topic}"),
-                    sent.timestamp,
-                );
-                (sent.rank, keyed(entry, &sent.key))
-            }));
-        }
-        entries.sort_by(|(rank, entry), (other_rank, other)| {
-            (rank, &entry.id).cmp(&(other_rank, &other.id))
-        });
-        // A record that was sent to two of the topics is one record.
-        let mut seen = BTreeSet::new();
-        entries
-            .into_iter()
-            .map(|(_, entry)| entry)
-            .filter(|entry| seen.insert(entry.id.clone()))
-            .collect()
-    }
-
-    pub(super) fn missing_count(&self) -> usize {
-        self.expected()
-            .iter()
-            .filter(|entry| !self.output.ids.contains(&entry.id))
-            .count()
-    }
-
-    /// For a program that only produces: counts the output records of the instances that have sent a missing record.
-    pub(super) fn outputs_of_debtors(&self) -> usize {
-        let missing = BTreeSet::from_iter(
-            self.expected()
-                .into_iter()
-                .map(|entry| entry.id)
-                .filter(|id| !self.output.ids.contains(id)),
-        );
-        let state = self.gateway.state();
-        let sent = || state.application.sent().values().flatten();
-        let debtors = BTreeSet::from_iter(
-            sent()
-                .filter(|(id, _)| missing.contains(*id))
-                .map(|(_, sent)| sent.instance),
-        );
-        sent()
-            .filter(|(id, sent)| debtors.contains(&sent.instance) && self.output.ids.contains(*id))
-            .count()
-    }
-
-    /// Returns true if the output alone shows that the program has processed all of its input.
-    pub(super) fn proves_completion(&self) -> bool {
-        !self.options.writes.is_empty() && self.missing_count() == 0
-    }
-
-    /// Returns true if the program has committed an input record that has no output, although a later one of its partition has.
+    /// Returns true if the program has committed or accepted a record that has no output, although a later one of its partition has.
     pub(super) fn has_skipped_record(&self) -> Result<bool, Stop> {
-        let (Some((topic, _)), Some(Finding { id: Some(id), .. })) =
-            (&self.options.reads, self.compare()?)
+        let Some(finding) = self
+            .compare()?
+            .filter(|finding| self.waiting(finding).is_none())
         else {
             return Ok(false);
         };
+        let ids = BTreeSet::from_iter(
+            finding
+                .topics
+                .iter()
+                .flat_map(|(topic, _)| self.output.ids_of(topic)),
+        );
         let (feed, state) = (self.feed.state(), self.gateway.state());
         let Some(fed) = feed
             .records
             .iter()
-            .find(|fed| fed.id == id && fed.record.offset >= 0)
+            .rfind(|fed| Some(&fed.id) == finding.id.as_ref())
+            .filter(|fed| fed.record.offset >= 0)
         else {
             return Ok(false);
         };
@@ -175,7 +139,7 @@ impl<'a> Judge<'a> {
             .application
             .committed()
             .values()
-            .filter_map(|offsets| offsets.get(&(topic.clone(), fed.partition)))
+            .filter_map(|offsets| offsets.get(&fed.partition))
             .peekable();
         let is_later = |other: &&Fed| {
             other.partition == fed.partition && other.record.offset > fed.record.offset
@@ -184,10 +148,10 @@ impl<'a> Judge<'a> {
             .records
             .iter()
             .filter(is_later)
-            .any(|other| self.output.ids.contains(&other.id));
+            .any(|other| ids.contains(&other.id));
         Ok(is_overtaken
-            && offsets.peek().is_some()
-            && offsets.all(|offset| *offset > fed.record.offset))
+            && (fed.topic().is_empty()
+                || offsets.peek().is_some() && offsets.all(|offset| *offset > fed.record.offset)))
     }
 
     /// Compares the output so far with the input. Returns a finding that more output could still repair.
@@ -196,164 +160,164 @@ impl<'a> Judge<'a> {
     /// If the verdict is certain.
     pub(super) fn compare(&self) -> Result<Option<Finding>, Stop> {
         if let Some(Warning { message, .. }) = self.gateway.state().application.repeated_fencing() {
-            return Err(Stop::Violation(Finding {
-                kind: "instances fence each other".to_owned(),
+            return Err(Stop::Violation(Finding::new(
+                Problem::Fencing,
                 message,
-                id: None,
-            }));
+                None,
+            )));
         }
-        if self.options.writes.is_empty() {
-            return Ok(None);
-        }
-        let (expected, aborted) = (self.expected(), &self.feed.state().aborted);
-        if self.output.count() > 0
-            && !expected
-                .iter()
-                .any(|entry| self.output.ids.contains(&entry.id))
-            && self.output.ids.is_disjoint(aborted)
-        {
-            return Err(self.mismatch());
-        }
-        if let Some(entry) = self
+        if let Some(finding) = self
             .aborted_output()
             .filter(|_| self.options.expect == Guarantee::ExactlyOnce)
         {
-            let message = format!(
-                "{} was only in an aborted transaction, but has an output at {entry}",
-                quoted(&entry.id)
-            );
-            return Err(Stop::Violation(Finding {
-                kind: "aborted records".to_owned(),
-                message,
-                id: Some(entry.id),
-            }));
+            return Err(Stop::Violation(finding));
         }
-        let output = Vec::from_iter(self.options.writes.iter().map(|(topic, _)| topic.as_str()))
-            .join(" or ");
-        let mut checker = Checker::new(
-            self.options
-                .reads
-                .as_ref()
-                .map_or("the program's records", |(topic, _)| topic),
-            &output,
+        let mut findings = Vec::new();
+        for output in self.options.outputs() {
+            findings.extend(self.compare_output(output)?);
+        }
+        // The latest records of one output are always on their way, and must not hide an old loss in another.
+        Ok(findings
+            .into_iter()
+            .min_by_key(|(timestamp, _)| *timestamp)
+            .map(|(_, finding)| finding))
+    }
+
+    /// Returns a finding with the timestamp of its record.
+    fn compare_output(&self, output: &[Topic]) -> Result<Option<(i64, Finding)>, Stop> {
+        let (mut expected, mut entries) = (self.expected(output), self.output.entries(output));
+        self.require_unique_ids(output, false)?;
+        let mut ids = BTreeSet::from_iter(expected.iter().map(|entry| entry.id.clone()));
+        let feed = self.feed.state();
+        let inputs = BTreeSet::from_iter(feed.records.iter().map(|fed| &fed.id));
+        entries.retain(|entry| ids.contains(&entry.id) || !self.is_injected(&entry.id));
+        // These may have an output but need none: a request without a response, a record that was sent after the faults, half of a join,
+        // and the record of another input.
+        let is_open = self.options.load.is_some() || self.is_self_reported();
+        expected.extend(
+            entries
+                .iter()
+                .filter(|entry| {
+                    (is_open || inputs.contains(&entry.id)) && ids.insert(entry.id.clone())
+                })
+                .cloned(),
         );
+        if self.options.load.is_none() {
+            self.require_match(output, &expected)?;
+        }
+        let source = match names(
+            self.options.inputs(),
+            if self.options.join { " and " } else { " or " },
+        ) {
+            _ if self.options.load.is_some() => "the accepted records".to_owned(),
+            inputs if inputs.is_empty() => "the program's records".to_owned(),
+            inputs => inputs,
+        };
+        let mut checker = Checker::new(&source, &names(output, " or "));
         checker.forbids_loss = self.options.expect != Guarantee::AtMostOnce;
         checker.forbids_duplicates = self.options.expect != Guarantee::AtLeastOnce;
         checker.is_ordered = self.options.ordered;
-        let outputs = Vec::from_iter(
-            self.output
-                .entries
-                .iter()
-                .filter(|entry| !aborted.contains(&entry.id))
-                .cloned(),
-        );
-        let Err(violation) = checker.check(&expected, &outputs) else {
+        let Err(violation) = checker.check(&expected, &entries) else {
             return Ok(None);
         };
+        let first = violation.evidence.first();
         let finding = Finding {
-            kind: violation.kind.to_string(),
+            kind: Problem::Delivery(violation.kind),
             message: violation.what,
-            id: violation.evidence.first().map(|entry| entry.id.clone()),
+            id: first.map(|entry| entry.id.clone()),
+            topics: output.to_vec(),
         };
         match violation.kind {
-            Kind::RepeatedInput => Err(Stop::Unknown(format!(
-                "{}: each input record needs its own ID",
-                finding.message
-            ))),
+            Kind::RepeatedInput => {
+                let hint = match self.options.load {
+                    Some(_) => "; --load must print nothing but IDs, and each only once",
+                    None if self.options.reads.len() > 1 => {
+                        "; if the program joins its inputs, add --join"
+                    }
+                    None => "",
+                };
+                Err(Stop::Unknown(format!(
+                    "{}: each input record needs its own ID{hint}",
+                    finding.message
+                )))
+            }
+            Kind::Duplicated => {
+                self.require_match(output, &self.expected(output))?;
+                self.require_alternatives(output, true)?;
+                Err(Stop::Violation(finding))
+            }
             _ if violation.is_final => Err(Stop::Violation(finding)),
-            _ => Ok(Some(finding)),
+            _ => Ok(Some((
+                first.map_or(i64::MAX, |entry| entry.timestamp),
+                finding,
+            ))),
         }
     }
 
     /// Compares after the program has stopped for good.
     pub(super) fn compare_finally(&self) -> Result<(), Stop> {
-        self.compare()?
-            .map_or(Ok(()), |finding| Err(self.conclude(finding)))
+        self.compare()?.map_or_else(
+            || self.require_coverage(),
+            |finding| Err(self.conclude(finding)),
+        )
     }
 
-    /// Turns a finding into a verdict, once the program has had its time.
-    pub(super) fn conclude(&self, finding: Finding) -> Stop {
-        let state = self.gateway.state();
-        let written = Vec::from_iter(state.application.sent().keys().map(String::as_str));
-        let is_output = |topic: &&str| self.options.writes.iter().any(|(name, _)| name == topic);
-        match self.options.writes.first() {
-            // A wrong option is more likely than a program that loses everything.
-            Some((topic, _)) if !written.iter().any(is_output) => {
-                let other = if written.is_empty() {
-                    String::new()
-                } else {
-                    format!(", but wrote to {}", written.join(", "))
-                };
-                Stop::Unknown(format!(
-                    "the program wrote nothing to {topic}{other}: check --reads, --writes and the input that it expects"
-                ))
-            }
-            _ if finding.kind == Kind::Empty.to_string() => Stop::Unknown(finding.message),
-            _ if finding.kind != Kind::Lost.to_string() => Stop::Violation(finding),
-            _ => {
-                let hint = match (&self.options.reads, &self.options.input) {
-                    (None, None) => {
-                        "; if the program need not send it again, say what it owes with --input or --check"
-                    }
-                    _ if state.timeline.faults().is_empty() => {
-                        "; no fault had struck, so if the program filters records, judge it with --check alone"
-                    }
-                    _ => "",
-                };
-                Stop::Violation(Finding {
-                    message: finding.message + hint,
-                    ..finding
-                })
-            }
-        }
+    /// Returns true for the ID of a record that a fault has added to the input.
+    fn is_injected(&self, id: &Bytes) -> bool {
+        self.is_aborted(id) || self.feed.state().malformed.iter().any(|fed| fed.id == id)
     }
 
-    fn mismatch(&self) -> Stop {
-        let matcher = self.options.output_matcher();
-        let found = self.output.entries.first().map_or_else(
-            || format!("has no {matcher}"),
-            |entry| format!("has the {matcher} {}", quoted(&entry.id)),
-        );
-        Stop::Unknown(format!(
-            "no output record matches an input record; the first one {found}: say what identifies a record with --match or --match-output"
-        ))
+    fn is_aborted(&self, id: &Bytes) -> bool {
+        let feed = self.feed.state();
+        feed.aborted.contains(id)
+            || feed.aborts > 0 && id == ABORT_MARKER && feed.records.iter().all(|fed| fed.id != id)
     }
 
-    fn aborted_output(&self) -> Option<Entry> {
-        let aborted = &self.feed.state().aborted;
-        self.output
-            .entries
+    fn aborted_output(&self) -> Option<Finding> {
+        let records = self
+            .output
+            .records
             .iter()
-            .find(|entry| aborted.contains(&entry.id))
-            .cloned()
+            .filter(|stored| self.options.is_output(&stored.partition.0));
+        let aborted = records.filter_map(|stored| {
+            Some((stored.id.as_ref().filter(|id| self.is_aborted(id))?, stored))
+        });
+        // A marker says more, because no setting mends it.
+        let (id, stored) = aborted.min_by_key(|(id, _)| *id != ABORT_MARKER)?;
+        let what = if id == ABORT_MARKER {
+            "is a transaction marker"
+        } else {
+            "was only in an aborted transaction"
+        };
+        let message = format!(
+            "{} {what}, but has an output at {}-{} offset {}",
+            quoted(id),
+            stored.partition.0,
+            stored.partition.1,
+            stored.record.offset
+        );
+        Some(Finding::new(Problem::Aborted, message, Some(id.clone())))
     }
 
-    pub(super) fn warnings(&self) -> Vec<Warning> {
-        let mut warnings = self.gateway.state().application.warnings();
-        if let Some(entry) = self
-            .aborted_output()
-            .filter(|_| self.options.expect != Guarantee::ExactlyOnce)
-        {
-            let message = format!(
-                "{} was only in an aborted transaction, but has an output at {entry}",
-                quoted(&entry.id)
-            );
-            warnings.push(Warning::new("aborted-input", message));
-        }
-        if let ignored @ 1.. = self.output.count() - self.output.entries.len() {
-            warnings.push(Warning::new(
-                "unmatched",
-                format!(
-                    "{ignored} output records have no {}, and were ignored",
-                    self.options.output_matcher()
-                ),
-            ));
-        }
-        warnings
+    /// Returns the input record that a check's output names last. A bare number counts only in quotes, because it may be a sum.
+    pub(super) fn named_record(&self, lines: &[String]) -> Option<Bytes> {
+        let feed = self.feed.state();
+        let ids = BTreeSet::from_iter(
+            feed.records
+                .iter()
+                .map(|fed| &fed.id)
+                .chain(&feed.aborted)
+                .map(|id| &id[..]),
+        );
+        let words = lines.iter().rev().flat_map(|line| {
+            line.split(|letter: char| letter.is_whitespace() || ",;=()[]{}".contains(letter))
+        });
+        let words = words
+            .map(|word| word.trim_end_matches([':', '.']))
+            .filter(|word| word.parse::<f64>().is_err());
+        words
+            .map(|word| word.trim_matches(['"', '\'']).as_bytes())
+            .find(|word| ids.contains(word))
+            .map(Bytes::copy_from_slice)
     }
-}
-
-fn keyed(mut entry: Entry, key: &Option<Bytes>) -> Entry {
-    entry.key.clone_from(key);
-    entry
 }

@@ -1,13 +1,18 @@
 //! Finds the ID by which an output record matches its input record.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 use bytes::Bytes;
 use highwater_batches::Record;
-use serde_json::Value;
+use serde_json::value::RawValue;
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// Deeper levels of an ID are compared as they are written.
+const MAX_DEPTH: usize = 16;
+
+#[derive(Clone, PartialEq, Eq, Debug, serde::Deserialize)]
+#[serde(try_from = "String")]
 pub(super) enum Matcher {
     Key,
     Value,
@@ -27,6 +32,14 @@ impl FromStr for Matcher {
             Some(("json", field)) if !field.is_empty() => Ok(Self::Json(field.to_owned())),
             _ => Err("expected key, value, header:NAME or json:FIELD"),
         }
+    }
+}
+
+impl TryFrom<String> for Matcher {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse()
     }
 }
 
@@ -54,20 +67,52 @@ impl Matcher {
                 .value
                 .clone(),
             Self::Json(field) => {
-                let document: Value = serde_json::from_slice(record.value.as_ref()?).ok()?;
-                let nested = || {
-                    field
-                        .split('.')
-                        .try_fold(&document, |value, name| value.get(name))
-                };
-                match document.get(field).or_else(nested)? {
-                    Value::Null => None,
-                    // Without quotes, so that it matches a key, a header, or the same number.
-                    Value::String(text) => Some(text.clone().into()),
-                    other => Some(other.to_string().into()),
-                }
+                let document: &RawValue = serde_json::from_slice(record.value.as_ref()?).ok()?;
+                let found = member(document, field)
+                    .or_else(|| field.split('.').try_fold(document, member))?
+                    .get();
+                (found != "null").then(|| id_of(found).into())
             }
         }
+    }
+}
+
+/// Returns the members of a JSON object as they are written, because parsing them would round long numbers.
+pub(super) fn members(json: &str) -> Option<BTreeMap<String, &RawValue>> {
+    serde_json::from_str(json).ok()
+}
+
+fn member<'a>(object: &'a RawValue, name: &str) -> Option<&'a RawValue> {
+    members(object.get())?.remove(name)
+}
+
+/// Returns a JSON value as an ID. A string loses its quotes, so that it matches a key, a header, or the same number.
+pub(super) fn id_of(json: &str) -> String {
+    serde_json::from_str(json).unwrap_or_else(|_| canonical(json, MAX_DEPTH))
+}
+
+/// Removes the differences between two libraries' texts for one value, and keeps every digit that counts.
+fn canonical(json: &str, depth: usize) -> String {
+    let inner = |value: &RawValue| canonical(value.get(), depth - 1);
+    if depth == 0 {
+        json.to_owned()
+    } else if let Some(members) = members(json) {
+        let members = Vec::from_iter(
+            members
+                .iter()
+                .map(|(name, value)| format!("{}:{}", serde_json::json!(name), inner(value))),
+        );
+        format!("{{{}}}", members.join(","))
+    } else if let Ok(elements) = serde_json::from_str::<Vec<&RawValue>>(json) {
+        format!(
+            "[{}]",
+            Vec::from_iter(elements.into_iter().map(inner)).join(",")
+        )
+    } else if json.starts_with('"') || json.len() <= f64::DIGITS as usize {
+        json.parse::<serde_json::Value>()
+            .map_or_else(|_| json.to_owned(), |value| value.to_string())
+    } else {
+        json.to_owned()
     }
 }
 
@@ -76,6 +121,14 @@ mod tests {
     use highwater_batches::Header;
 
     use super::*;
+
+    #[test]
+    fn an_id_keeps_its_digits_but_not_its_layout() {
+        assert_eq!(
+            id_of(r#"{"b": [1.50], "a": 23958446825181076829}"#),
+            r#"{"a":23958446825181076829,"b":[1.5]}"#
+        );
+    }
 
     #[test]
     fn each_rule_finds_its_id() {

@@ -1,5 +1,6 @@
 //! The options of `highwater test`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,6 +8,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use highwater_testkit::Action;
 
+use super::file::{Program, TopicOptions};
 use super::matcher::Matcher;
 use crate::out::{Failure, Format};
 use crate::sandbox::{setting, topic_or};
@@ -17,14 +19,33 @@ const DEFAULT_PARTITIONS: &str = "4";
 /// Longer than any test, and short enough that sums of durations cannot overflow.
 const MAX_DURATION: Duration = Duration::from_secs(7 * 24 * 3600);
 
+/// A name, and a number of partitions.
+pub(super) type Topic = (String, i32);
+
+/// The topics of one output. A record may be in any of them, and the first must not be empty.
+type Alternatives = Vec<Topic>;
+
 #[derive(Args, Debug)]
-pub(crate) struct Options {
-    /// The topic that the program reads. The test writes its input there. It has 4 partitions by default.
+pub(super) struct Options {
+    /// A TOML file with these options, and with several programs or the details of each topic. The command line overrides it.
+    #[arg(long, value_name = "FILE")]
+    pub(super) config: Option<PathBuf>,
+    /// A topic that the program reads. The test writes its input there. It has 4 partitions by default. Repeatable.
     #[arg(long, value_name = "TOPIC[:PARTITIONS]", value_parser = topic)]
-    pub(super) reads: Option<(String, i32)>,
+    pub(super) reads: Vec<Topic>,
     /// The topic that the program writes, with one record for each input record. If it is repeated, a record may be in any of them.
-    #[arg(long, value_name = "TOPIC[:PARTITIONS]", value_parser = topic, required_unless_present = "check")]
-    pub(super) writes: Vec<(String, i32)>,
+    #[arg(long, value_name = "TOPIC[:PARTITIONS]", value_parser = topic, required_unless_present_any = ["check", "config"])]
+    pub(super) writes: Vec<Topic>,
+    /// Another topic that also needs a record for each input record. Commas separate its alternatives. Repeatable.
+    #[arg(long, value_name = "TOPIC[:PARTITIONS]", value_parser = alternatives)]
+    also_writes: Vec<Alternatives>,
+    /// The program joins its inputs: they have the same IDs, and an ID that is in all of them needs one output.
+    #[arg(long)]
+    pub(super) join: bool,
+    /// A shell command that sends requests to the program's {port}, and prints a line with each ID that the program has accepted. If it
+    /// has the letter n in braces, it runs again and again with a counter in that place.
+    #[arg(long, value_name = "COMMAND")]
+    pub(super) load: Option<String>,
     /// The guarantee to check.
     #[arg(long, value_enum, default_value_t, value_name = "GUARANTEE")]
     pub(super) expect: Guarantee,
@@ -33,18 +54,21 @@ pub(crate) struct Options {
     pub(super) ordered: bool,
     /// Number of instances, up to 16. The default is 2 if the command has {instance}, and otherwise 1.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=16))]
-    instances: Option<u8>,
+    pub(super) instances: Option<u8>,
     /// What identifies a record: key (the default), value, header:NAME or json:FIELD, such as json:order.id.
     #[arg(long = "match", value_name = "RULE")]
     match_rule: Option<Matcher>,
     /// What identifies an output record, if that differs from --match.
     #[arg(long, value_name = "RULE")]
     match_output: Option<Matcher>,
-    /// Input records, as JSON Lines. If the file has the letter n in braces, its records repeat with a counter in that place.
+    /// The records of the first input, as JSON Lines. If the file has the letter n in braces, its records repeat with a counter in that place.
     #[arg(long, value_name = "FILE")]
     pub(super) input: Option<PathBuf>,
+    /// Register this .avsc, .proto or JSON Schema file for the first input, and encode its values with it.
+    #[arg(long, value_name = "FILE")]
+    pub(super) schema: Option<String>,
     /// A shell command that judges other effects, such as a database. It exits with 0 if they are right, and with 1 if not. It can use
-    /// {input} and {output}, which are files of the records, and {dir} and {bootstrap}.
+    /// {input} and {output}, which are files of the records, {topics}, a directory with a file for each topic, and {dir} and {bootstrap}.
     #[arg(long, value_name = "COMMAND")]
     pub(super) check: Option<String>,
     /// Create another topic. Repeatable.
@@ -62,6 +86,15 @@ pub(crate) struct Options {
         default_value = "all"
     )]
     faults: Vec<FaultKind>,
+    /// The kinds of fault to leave out, separated by commas.
+    #[arg(
+        long,
+        value_enum,
+        value_name = "LIST",
+        value_delimiter = ',',
+        hide_possible_values = true
+    )]
+    skip_faults: Vec<FaultKind>,
     /// The minimum time for faults. The faults that find most bugs always run, even if they take longer.
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = duration)]
     pub(super) duration: Duration,
@@ -83,8 +116,16 @@ pub(crate) struct Options {
     pub(super) output: Format,
     /// The program and its arguments. {bootstrap} becomes the brokers' addresses, {instance} the instance's number, and {dir} a
     /// directory that the instances share.
-    #[arg(last = true, required = true, value_name = "PROGRAM")]
+    #[arg(
+        last = true,
+        required_unless_present = "config",
+        value_name = "PROGRAM"
+    )]
     pub(super) command: Vec<OsString>,
+    #[arg(skip)]
+    pub(super) programs: Vec<Program>,
+    #[arg(skip)]
+    pub(super) details: BTreeMap<String, TopicOptions>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
@@ -102,9 +143,10 @@ pub(super) enum Guarantee {
     ExactlyOnce,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(super) enum FaultKind {
-    /// Every kind.
+    /// Every kind but malformed-input.
     All,
     /// No faults.
     None,
@@ -124,9 +166,16 @@ pub(super) enum FaultKind {
     AbortedInput,
     /// Kill and partition brokers, and move leaders and coordinators.
     Broker,
+    /// Write one record that no program can parse to each input.
+    MalformedInput,
 }
 
 impl FaultKind {
+    pub(super) fn is_in(self, list: &[Self]) -> bool {
+        list.contains(&self)
+            || !matches!(self, Self::None | Self::MalformedInput) && list.contains(&Self::All)
+    }
+
     pub(super) fn of(action: Action) -> Self {
         match action {
             Action::Kill | Action::StallWrites => Self::Kill,
@@ -148,8 +197,16 @@ pub(super) fn name_of(value: &impl ValueEnum) -> String {
         .unwrap_or_default()
 }
 
+pub(super) fn has_topic(topics: &[Topic], topic: &str) -> bool {
+    topics.iter().any(|(name, _)| name == topic)
+}
+
 fn topic(text: &str) -> Result<(String, i32), String> {
     topic_or(text, DEFAULT_PARTITIONS)
+}
+
+fn alternatives(text: &str) -> Result<Alternatives, String> {
+    text.split(',').map(|one| topic(one.trim())).collect()
 }
 
 fn duration(text: &str) -> Result<Duration, String> {
@@ -161,7 +218,34 @@ fn duration(text: &str) -> Result<Duration, String> {
 impl Options {
     pub(super) fn validate(&self) -> Result<(), Failure> {
         let invalid = |why: &str| Err(Failure::Said(why.to_owned()));
-        if self.reads.is_none() && self.writes.is_empty() {
+        if self.writes.is_empty() && (self.check.is_none() || !self.also_writes.is_empty()) {
+            return invalid(
+                "name the program's first output with --writes, or judge it with --check alone",
+            );
+        }
+        if self.join && self.inputs().count() < 2 {
+            return invalid("--join needs two or more --reads");
+        }
+        if self.reads.is_empty()
+            && (self.schema.is_some() || self.has_fault(FaultKind::MalformedInput))
+        {
+            return invalid("--schema and malformed-input need --reads");
+        }
+        if self.load.is_some() && self.reads.is_empty() && (self.input.is_some() || self.ordered) {
+            return invalid("with --load, --input and --ordered need --reads");
+        }
+        if !self.reads.is_empty() && self.inputs().count() == 0 {
+            return invalid("one input must not be a lookup table");
+        }
+        let mut names = BTreeSet::new();
+        if let Some((name, _)) = self
+            .reads
+            .iter()
+            .find(|(name, _)| !names.insert(name) || self.is_output(name))
+        {
+            return invalid(&format!("the input {name} is named twice"));
+        }
+        if self.is_source() && self.writes.is_empty() {
             return invalid("name the program's topics with --reads, --writes or both");
         }
         if self.ordered && self.writes.is_empty() {
@@ -175,29 +259,112 @@ impl Options {
         Ok(())
     }
 
-    pub(super) fn topics(&self) -> impl Iterator<Item = &(String, i32)> {
-        self.reads.iter().chain(&self.writes).chain(&self.topic)
+    /// Returns the topics to create, each once.
+    pub(super) fn topics(&self) -> impl Iterator<Item = &Topic> {
+        let mut names = BTreeSet::new();
+        let all = self
+            .reads
+            .iter()
+            .chain(self.outputs().flatten())
+            .chain(&self.topic);
+        all.filter(move |(name, _)| names.insert(name))
     }
 
+    /// Returns the inputs that the program must process, which lookup tables are not.
+    pub(super) fn inputs(&self) -> impl Iterator<Item = &Topic> {
+        self.reads.iter().filter(|(name, _)| !self.is_lookup(name))
+    }
+
+    pub(super) fn is_lookup(&self, topic: &str) -> bool {
+        self.details
+            .get(topic)
+            .is_some_and(|details| details.lookup)
+    }
+
+    /// Returns the outputs that are all required.
+    pub(super) fn outputs(&self) -> impl Iterator<Item = &Alternatives> {
+        [&self.writes]
+            .into_iter()
+            .chain(&self.also_writes)
+            .filter(|topics| !topics.is_empty())
+    }
+
+    pub(super) fn is_input(&self, topic: &str) -> bool {
+        has_topic(&self.reads, topic)
+    }
+
+    pub(super) fn is_output(&self, topic: &str) -> bool {
+        self.outputs().any(|topics| has_topic(topics, topic))
+    }
+
+    /// Returns true if the test gives the program no work, so that the program may finish by itself.
+    pub(super) fn is_source(&self) -> bool {
+        self.reads.is_empty() && self.load.is_none()
+    }
+
+    /// Returns the number of instances of all programs.
     pub(super) fn instances(&self) -> usize {
-        let has_placeholder = self
-            .command
-            .iter()
-            .any(|word| word.to_string_lossy().contains("{instance}"));
-        self.instances
-            .map_or(if has_placeholder { 2 } else { 1 }, usize::from)
+        self.programs
+            .last()
+            .map_or(0, |program| program.indexes.end)
+    }
+
+    pub(super) fn program_of(&self, instance: usize) -> &Program {
+        &self.programs[self
+            .programs
+            .partition_point(|program| program.indexes.end <= instance)]
+    }
+
+    pub(super) fn instance_name(&self, instance: usize) -> String {
+        let program = self.program_of(instance);
+        format!(
+            "{} {}",
+            program.name.as_deref().unwrap_or("instance"),
+            instance - program.indexes.start + 1
+        )
     }
 
     pub(super) fn has_fault(&self, kind: FaultKind) -> bool {
-        self.faults.contains(&kind)
-            || (kind != FaultKind::None && self.faults.contains(&FaultKind::All))
+        kind.is_in(&self.faults) && !self.skips(kind)
     }
 
-    /// Returns true if a kind of fault is wanted that the report lists.
-    pub(super) fn has_listed_faults(&self) -> bool {
-        self.faults
-            .iter()
-            .any(|kind| !matches!(kind, FaultKind::None | FaultKind::AbortedInput))
+    pub(super) fn skips(&self, kind: FaultKind) -> bool {
+        kind.is_in(&self.skip_faults)
+    }
+
+    /// Returns the kinds of fault that are wanted, or else those that are not.
+    pub(super) fn fault_kinds(&self, is_wanted: bool) -> impl Iterator<Item = FaultKind> {
+        let kinds = FaultKind::value_variants().iter().copied();
+        kinds.filter(move |kind| *kind > FaultKind::None && self.has_fault(*kind) == is_wanted)
+    }
+
+    /// Returns true if the user has asked that aborted records have no effect.
+    pub(super) fn forbids_aborted(&self) -> bool {
+        self.expect == Guarantee::ExactlyOnce
+            || self.check.is_some() && self.faults.contains(&FaultKind::AbortedInput)
+    }
+
+    /// Returns what identifies the records of a topic.
+    pub(super) fn matcher(&self, topic: &str) -> Matcher {
+        match self
+            .details
+            .get(topic)
+            .and_then(|details| details.rule.clone())
+        {
+            Some(rule) => rule,
+            None if self.is_input(topic) => self.input_matcher(),
+            None => self.output_matcher(),
+        }
+    }
+
+    /// Returns true if the user has chosen what identifies the records of an output.
+    pub(super) fn has_matcher(&self, topic: &str) -> bool {
+        self.match_rule.is_some()
+            || self.match_output.is_some()
+            || self
+                .details
+                .get(topic)
+                .is_some_and(|details| details.rule.is_some())
     }
 
     pub(super) fn input_matcher(&self) -> Matcher {

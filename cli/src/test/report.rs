@@ -1,26 +1,22 @@
 //! The result of a test, as text, JSON, JUnit XML and a timeline.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use highwater_testkit::{Aim, Counts, Warning};
+use highwater_testkit::{Counts, Warning};
 use serde_json::{Value, json};
 
 use super::Options;
+use super::cause::Cause;
 use super::gateway::Gateway;
-use super::judge::Stop;
+use super::judge::{Coverage, Stop};
 use super::options::{FaultKind, name_of};
+use super::plan::Planned;
 use crate::out::{Failure, Format, Out, escape};
 
 /// The text has at most this many lines of a record's story. The timeline has all.
 const STORY_LINES: usize = 30;
-
-pub(super) fn progress(line: &str) {
-    // eprintln! would panic if stderr is a closed pipe.
-    let _ = writeln!(io::stderr(), "{line}");
-}
 
 #[derive(Debug)]
 pub(super) struct Report {
@@ -28,13 +24,14 @@ pub(super) struct Report {
     pub(super) warnings: Vec<Warning>,
     pub(super) faults: Vec<(Duration, FaultKind, String)>,
     /// Faults whose request did not come.
-    pub(super) unreached: Vec<Aim>,
+    pub(super) unreached: Vec<Planned>,
     /// Faults for which the time or the input did not suffice.
-    pub(super) untried: Vec<Aim>,
+    pub(super) untried: Vec<Planned>,
     seed: u64,
     guarantee: String,
     program: String,
-    instances: usize,
+    /// How a fault that has not struck names each program.
+    subjects: Vec<String>,
     format: Format,
     is_out_temporary: bool,
 }
@@ -47,7 +44,8 @@ struct Outcome<'a> {
     time: Duration,
     story: Vec<(Duration, String)>,
     counts: Counts,
-    records: (usize, usize),
+    coverage: Coverage,
+    cause: Option<Cause>,
     last_output: &'a [(String, Vec<String>)],
 }
 
@@ -65,9 +63,18 @@ impl Report {
             untried: Vec::new(),
             seed,
             guarantee,
-            program: Vec::from_iter(options.command.iter().map(|word| word.to_string_lossy()))
-                .join(" "),
-            instances: options.instances(),
+            program: Vec::from_iter(
+                options
+                    .programs
+                    .iter()
+                    .map(|program| program.command.join(" ".as_ref()).display().to_string()),
+            )
+            .join(", "),
+            subjects: options
+                .programs
+                .iter()
+                .map(|program| program.name.as_deref().unwrap_or("an instance").to_owned())
+                .collect(),
             format: options.output,
             is_out_temporary: options.out.is_none(),
         }
@@ -79,19 +86,23 @@ impl Report {
             self.unreached
                 .iter()
                 .chain(&self.untried)
-                .filter(|aim| aim.is_essential()),
+                .filter(|planned| planned.aim.is_essential()),
         );
-        let advice = if options.input.is_some() && options.reads.is_some() {
+        let advice = if options.input.is_some() && !options.reads.is_empty() {
             "give it more records, or put {n} into them"
         } else {
             "give it more work"
         };
-        if self.faults.is_empty() && options.has_listed_faults() {
+        if self.faults.is_empty()
+            && options
+                .fault_kinds(true)
+                .any(|kind| kind != FaultKind::AbortedInput)
+        {
             return Err(Stop::Unknown(format!(
                 "no fault could strike before the program finished: {advice}, or choose other --faults"
             )));
         }
-        let Some(first) = missing.first() else {
+        let Some(first) = missing.first().map(|planned| self.describe(planned)) else {
             return Ok(());
         };
         let message = format!(
@@ -107,7 +118,8 @@ impl Report {
         mut self,
         result: Result<(), Stop>,
         gateway: &Gateway,
-        records: (usize, usize),
+        mut coverage: Coverage,
+        cause: Option<Cause>,
         last_output: &[(String, Vec<String>)],
     ) -> Result<(), Failure> {
         let mut codes = BTreeSet::new();
@@ -127,6 +139,12 @@ impl Report {
         state
             .timeline
             .finish(time, result.is_err().then_some((&heading, &message)));
+        coverage.gaps.extend((!self.untried.is_empty()).then(|| {
+            format!(
+                "{} less likely faults; a longer --duration tries them",
+                self.untried.len()
+            )
+        }));
         let outcome = Outcome {
             result,
             heading,
@@ -134,7 +152,8 @@ impl Report {
             time,
             story: state.timeline.story(),
             counts: state.application.counts(),
-            records,
+            coverage,
+            cause,
             last_output,
         };
         let is_kept = outcome.result.is_err() || !self.is_out_temporary;
@@ -169,6 +188,10 @@ impl Report {
         })
     }
 
+    fn describe(&self, planned: &Planned) -> String {
+        planned.describe(&self.subjects[planned.program])
+    }
+
     fn write(&self, name: &str, content: &str) {
         let path = self.out.join(name);
         if let Err(error) = std::fs::write(&path, content) {
@@ -178,6 +201,12 @@ impl Report {
 
     fn lines(&self, outcome: &Outcome<'_>, is_kept: bool) -> Vec<String> {
         let mut lines = vec![outcome.heading.clone()];
+        if let Some(Cause { text, advice, .. }) = &outcome.cause {
+            lines.extend([
+                format!("  Cause: {text}."),
+                format!("  Usual fix: {advice}"),
+            ]);
+        }
         lines.extend(
             outcome
                 .result
@@ -209,6 +238,15 @@ impl Report {
                 .iter()
                 .map(|warning| format!("Warning ({}): {}", warning.code, warning.message)),
         );
+        lines.extend(self.figures(outcome));
+        lines.extend(
+            is_kept.then(|| format!("Timeline: {}", self.out.join("timeline.html").display())),
+        );
+        lines
+    }
+
+    fn figures(&self, outcome: &Outcome<'_>) -> Vec<String> {
+        let (mut lines, coverage) = (Vec::new(), &outcome.coverage);
         let mut kinds: BTreeMap<FaultKind, usize> = BTreeMap::new();
         self.faults
             .iter()
@@ -227,7 +265,10 @@ impl Report {
                 ..
             },
             (input, output),
-        ) = (outcome.counts, outcome.records);
+        ) = (
+            outcome.counts,
+            (coverage.input_records, coverage.output_records),
+        );
         lines.push(format!(
             "Faults: {}",
             if kinds.is_empty() {
@@ -239,29 +280,23 @@ impl Report {
         lines.push(format!(
             "Records: {input} in, {output} out, {redeliveries} redelivered"
         ));
+        lines.extend(coverage.topics.iter().map(|topic| {
+            format!(
+                "  {} ({}): {} records, {} received, {} sent",
+                topic.name, topic.role, topic.records, topic.delivered, topic.sent
+            )
+        }));
         lines.push(format!(
             "Program: {restarts} restarts, {assignments} assignments, {errors} error responses"
         ));
         if outcome.result.is_ok() {
-            let more = format!(
-                "Not tried: {} less likely faults; a longer --duration tries them",
-                self.untried.len()
-            );
-            lines.extend((!self.untried.is_empty()).then_some(more));
-            lines.extend(
-                (self.instances == 1 && assignments > 0).then(|| {
-                    "Not tried: rebalances and zombies, which need --instances 2".to_owned()
-                }),
-            );
+            lines.extend(coverage.gaps.iter().map(|gap| format!("Not tried: {gap}")));
         }
         lines.push(format!(
             "Seed {}, {:.0} s",
             self.seed,
             outcome.time.as_secs_f64()
         ));
-        lines.extend(
-            is_kept.then(|| format!("Timeline: {}", self.out.join("timeline.html").display())),
-        );
         lines
     }
 
@@ -278,14 +313,16 @@ impl Report {
                 .iter()
                 .map(|(time, text)| json!({"seconds": seconds(time), "text": text})),
         );
-        let aims = |aims: &[Aim]| Value::from_iter(aims.iter().map(ToString::to_string));
+        let aims =
+            |aims: &[Planned]| Value::from_iter(aims.iter().map(|planned| self.describe(planned)));
         json!({
             "verdict": verdict,
             "summary": outcome.heading,
             "seed": self.seed,
             "seconds": seconds(&outcome.time),
             "violation": violation.map(|finding| json!({
-                "kind": finding.kind,
+                "kind": finding.kind.to_string(),
+                "cause": outcome.cause,
                 "message": finding.message,
                 "record": finding.id.as_deref().map(String::from_utf8_lossy),
                 "story": story,
@@ -295,9 +332,11 @@ impl Report {
             "faults": Value::from_iter(self.faults.iter().map(|(time, kind, text)| json!({"seconds": seconds(time), "kind": name_of(kind), "text": text}))),
             "unreached_faults": aims(&self.unreached),
             "untried_faults": aims(&self.untried),
+            "topics": outcome.coverage.topics,
+            "not_tried": outcome.coverage.gaps,
             "counts": {
-                "input_records": outcome.records.0,
-                "output_records": outcome.records.1,
+                "input_records": outcome.coverage.input_records,
+                "output_records": outcome.coverage.output_records,
                 "redeliveries": outcome.counts.redeliveries,
                 "restarts": outcome.counts.restarts,
                 "assignments": outcome.counts.assignments,
@@ -320,7 +359,7 @@ impl Report {
                 0,
                 format!(
                     r#"<failure type="{}" message="{message}">{text}</failure>"#,
-                    xml(&finding.kind)
+                    finding.kind
                 ),
             ),
             Err(Stop::Unknown(_)) => (

@@ -1,23 +1,23 @@
 //! Starts, stops and restarts the instances, and carries out the operations of faults.
 
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 use highwater_client::Client;
 use highwater_io_real::clock;
 use highwater_sandbox::Sandbox;
-use highwater_testkit::Operation;
 use highwater_testkit::timeline::{Kind, Span};
+use highwater_testkit::{Operation, PointKind};
 use nix::sys::signal::Signal;
 
 use super::Options;
-use super::gateway::{Gate, Gateway, Lane, instance_name};
+use super::file::Program;
+use super::gateway::{Gate, Gateway, Lane};
 use super::groups::expire;
 use super::judge::Stop;
 use super::process::{ProcessGroup, tail};
 use crate::out::Failure;
+use crate::sandbox::Variables;
 
 const TICK: Duration = Duration::from_millis(10);
 
@@ -56,7 +56,8 @@ pub(super) struct Supervisor<'a> {
     client: Client,
     instances: Vec<Instance>,
     /// The directory of `{dir}`.
-    pub(super) scratch: PathBuf,
+    scratch: PathBuf,
+    registry: String,
     out: PathBuf,
     false_starts: usize,
     /// The first instance that was restarted because it had stopped sending requests.
@@ -69,6 +70,7 @@ impl<'a> Supervisor<'a> {
         gateway: &'a Gateway,
         sandbox: &Sandbox,
         out: &Path,
+        registry: &str,
         client: Client,
     ) -> Result<Self, Failure> {
         let instances = Vec::from_iter((0..options.instances()).map(|_| Instance::default()));
@@ -79,6 +81,7 @@ impl<'a> Supervisor<'a> {
             instances,
             scratch: sandbox.directory().join("program"),
             out: out.to_owned(),
+            registry: registry.to_owned(),
             false_starts: 0,
             hung: None,
         };
@@ -93,18 +96,41 @@ impl<'a> Supervisor<'a> {
         Ok(supervisor)
     }
 
+    /// Returns the values that all of the user's commands get.
+    pub(super) fn variables(&self, bootstrap: &str) -> Variables {
+        Variables::new(bootstrap, &self.registry).with(
+            "{dir}",
+            "HIGHWATER_DIR",
+            self.scratch.display(),
+        )
+    }
+
+    /// Returns true if an instance is expected to send requests all the time. Beside a consumer, another program may only produce.
+    pub(super) fn is_consumer(&self, index: usize) -> bool {
+        let reads = || {
+            self.gateway
+                .state()
+                .application
+                .points(Some(index))
+                .iter()
+                .any(|point| point.kind == PointKind::Read)
+        };
+        !self.options.reads.is_empty() && (self.options.programs.len() == 1 || reads())
+    }
+
     fn indexes(&self) -> std::ops::Range<usize> {
         0..self.instances.len()
     }
 
     fn log(&self, index: usize) -> PathBuf {
-        self.out.join(format!("instance-{}.log", index + 1))
+        self.out
+            .join(self.options.instance_name(index).replace(' ', "-") + ".log")
     }
 
     /// Returns each instance's name and its last lines of output.
     pub(super) fn last_output(&self) -> Vec<(String, Vec<String>)> {
         self.indexes()
-            .map(|index| (instance_name(index), tail(&self.log(index))))
+            .map(|index| (self.options.instance_name(index), tail(&self.log(index))))
             .collect()
     }
 
@@ -121,10 +147,19 @@ impl<'a> Supervisor<'a> {
         self.indexes().try_for_each(|index| self.start(index))
     }
 
-    /// Stops all instances with SIGTERM, and kills those that do not exit.
+    /// Stops all instances but mocks with SIGTERM, and kills those that do not exit.
     pub(super) async fn stop_all(&mut self) -> Result<(), Stop> {
-        self.indexes().for_each(|index| self.terminate(index, true));
-        while self.indexes().any(|index| self.is_running(index)) {
+        // A mock may keep in memory what the check needs.
+        let is_mock =
+            |program: &Program| program.is_spared() && !self.gateway.has_connected(program);
+        let indexes = Vec::from_iter(
+            self.indexes()
+                .filter(|index| !is_mock(self.options.program_of(*index))),
+        );
+        indexes
+            .iter()
+            .for_each(|index| self.terminate(*index, true));
+        while indexes.iter().any(|index| self.is_running(*index)) {
             self.sleep(TICK).await?;
         }
         Ok(())
@@ -157,6 +192,13 @@ impl<'a> Supervisor<'a> {
     }
 
     async fn supervise(&mut self, index: usize) -> Result<(), Stop> {
+        if let Some(protocol) = self.gateway.state().endpoints[index].security {
+            return Err(Stop::Unknown(format!(
+                "{} tried to connect with {protocol}, but the test's brokers take only PLAINTEXT: turn {protocol} off for the test, in most clients with security.protocol=PLAINTEXT",
+                self.options.instance_name(index)
+            )));
+        }
+        let is_consumer = self.is_consumer(index);
         let (now, instance) = (self.gateway.now(), &mut self.instances[index]);
         let Some(process) = &mut instance.process else {
             return if instance.restart_at.is_some_and(|time| time <= now) {
@@ -179,7 +221,7 @@ impl<'a> Supervisor<'a> {
             (application.is_ready(index), application.is_faulted(index))
         };
         let silence = last_request
-            .filter(|_| is_ready && !instance.is_paused && self.options.reads.is_some())
+            .filter(|_| is_ready && !instance.is_paused && is_consumer)
             .map(|time| now - time);
         let is_disconnected = connections == 0 && silence > Some(DISCONNECTED);
         let is_hung = !is_faulted && silence > Some(self.options.timeout / 3);
@@ -191,7 +233,7 @@ impl<'a> Supervisor<'a> {
             (Some(_), Some(_)) if connections > 0 => return Ok(()),
             (Some(status), terminated) => {
                 instance.is_finished =
-                    status.success() && terminated.is_none() && self.options.reads.is_none();
+                    status.success() && terminated.is_none() && self.options.is_source();
                 format!("exited ({status})")
             }
             (None, None) if is_disconnected || is_hung => {
@@ -208,19 +250,27 @@ impl<'a> Supervisor<'a> {
             }
             (None, _) => return Ok(()),
         };
+        self.on_exit(index, &why).await
+    }
+
+    async fn on_exit(&mut self, index: usize, why: &str) -> Result<(), Stop> {
+        let (instance, program) = (&self.instances[index], self.options.program_of(index));
+        let is_voluntary = instance.terminated.is_none();
         let stays_down = instance.is_finished
             || instance
                 .terminated
                 .is_some_and(|(_, stays_down)| stays_down);
-        self.kill(index, &why).await;
+        self.kill(index, why).await;
         self.instances[index].restart_at =
             (!stays_down).then(|| self.gateway.now() + RESTART_DELAY);
-        self.false_starts += usize::from(!self.gateway.has_requests());
-        if !self.gateway.has_requests()
+        let is_false_start = is_voluntary && !self.gateway.has_connected(program);
+        self.false_starts += usize::from(is_false_start);
+        if is_false_start
             && (self.is_finished() || self.false_starts >= MAX_FALSE_STARTS * self.instances.len())
         {
             return Err(Stop::Unknown(format!(
-                "the program {why} without connecting to a broker"
+                "{} {why} without connecting to a broker",
+                program.title()
             )));
         }
         Ok(())
@@ -230,38 +280,46 @@ impl<'a> Supervisor<'a> {
         if self.is_running(index) || self.instances[index].is_finished {
             return Ok(());
         }
-        let (bootstrap, number) = (
-            self.gateway.state().endpoints[index].bootstrap.clone(),
-            (index + 1).to_string(),
-        );
-        let input = self
+        let program = self.options.program_of(index);
+        let mut variables = self
+            .variables(&self.gateway.state().endpoints[index].bootstrap)
+            .with(
+                "{instance}",
+                "HIGHWATER_INSTANCE",
+                index - program.indexes.start + 1,
+            );
+        if let Some(input) = self
             .options
             .input
-            .as_deref()
-            .map_or_else(|| "{input}".into(), Path::to_string_lossy);
-        let values = [
-            ("{bootstrap}", &*bootstrap),
-            ("{instance}", &number),
-            ("{dir}", &self.scratch.to_string_lossy()),
-            ("{input}", &input),
-        ];
-        let words = Vec::from_iter(self.options.command.iter().map(|word| match word.to_str() {
-            Some(word) => {
-                OsString::from(values.iter().fold(word.to_owned(), |word, (name, value)| {
-                    word.replace(name, value)
-                }))
-            }
-            None => word.clone(),
-        }));
-        let mut command = Command::new(&words[0]);
-        command
-            .args(&words[1..])
-            .env("KAFKA_BOOTSTRAP_SERVERS", &bootstrap)
-            .env("HIGHWATER_INSTANCE", &number)
-            .env("HIGHWATER_DIR", &self.scratch);
+            .as_ref()
+            .and_then(|path| std::path::absolute(path).ok())
+        {
+            variables = variables.with("{input}", "HIGHWATER_INPUT", input.display());
+        }
+        // An inline script in an older test may have its own meaning for it.
+        if self.options.load.is_some() || self.options.config.is_some() {
+            variables = variables.with(
+                "{port}",
+                "HIGHWATER_PORT",
+                self.gateway.state().endpoints[index].port,
+            );
+        }
+        let mut command = variables.command(&program.command);
+        command.envs(
+            program
+                .env
+                .iter()
+                .map(|(name, value)| (name, variables.expand(value))),
+        );
+        if let Some(directory) = &program.directory {
+            command.current_dir(directory);
+        }
         let process = ProcessGroup::start(&mut command, &self.log(index));
         let process = process.map_err(|error| {
-            Stop::Unknown(format!("cannot run {}: {error}", words[0].display()))
+            Stop::Unknown(format!(
+                "cannot run {}: {error}",
+                command.get_program().display()
+            ))
         })?;
         let (now, lane) = (self.gateway.now(), Lane::Instance(index));
         self.instances[index] = Instance {
@@ -284,6 +342,7 @@ impl<'a> Supervisor<'a> {
         }
         let (now, lane) = (self.gateway.now(), Lane::Instance(index));
         self.gateway.note(lane, Kind::Warning, why.to_owned());
+        self.gateway.state().history.exits.push((now, index));
         self.gateway.state().timeline.end(now, &Span::Paused(lane));
         self.gateway
             .state()

@@ -184,3 +184,25 @@ fn the_api_starts_and_stops_a_schedule() {
     assert!(!is_isolated());
     assert_eq!(sandbox.ok("POST /stop-schedule"), json!({"steps": 0}));
 }
+
+#[test]
+fn a_command_runs_beside_the_sandbox_and_decides_the_exit_code() {
+    let script = r#""$0" topics list -b "$KAFKA_BOOTSTRAP_SERVERS" && [ {api} = "$HIGHWATER_API" ] && exit 7"#;
+    let words = [
+        "sandbox",
+        "--nodes=1",
+        "--topic=orders",
+        "--",
+        "sh",
+        "-c",
+        script,
+        BINARY,
+    ];
+    let output = Command::new(BINARY).args(words).output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(7), "{output:?}");
+    assert!(
+        text.contains("orders") && !text.contains("bootstrap"),
+        "{text}"
+    );
+}

@@ -5,13 +5,10 @@ use std::time::Duration;
 use highwater_io_real::clock;
 use highwater_testkit::Warning;
 
-use super::{Idle, TICK};
+use super::{Idle, SETTLED, TICK};
 use crate::test::Run;
 use crate::test::check::{self, Failed};
 use crate::test::judge::{Finding, Stop};
-
-/// How long a finished program must be idle before it passes.
-const SETTLED: Duration = Duration::from_millis(500);
 
 /// A running consumer sends a fetch or a heartbeat within this time. Time without one is not idle time, because the program may be
 /// frozen or starved of CPU time.
@@ -26,8 +23,8 @@ const MAX_TIMEOUTS: u32 = 10;
 /// What has been seen since the drain began.
 #[derive(Default)]
 struct Evidence {
-    /// Watches the lag and the number of outputs.
-    results: Idle<(Option<usize>, usize)>,
+    /// Watches the lag, and the numbers of outputs and of missing ones.
+    results: Idle<(Option<usize>, usize, usize)>,
     /// Watches the reads and commits of any topic, and the output of the check.
     work: Idle<(u64, u64)>,
     /// The last failure of the check, and its time.
@@ -56,8 +53,10 @@ impl Run<'_> {
                 self.groups.has_commits(),
                 self.is_alive(),
             );
-            seen.results
-                .tick((lag, self.judge.output.ids.len()), is_alive);
+            seen.results.tick(
+                (lag, self.judge.output.ids.len(), self.judge.missing_count()),
+                is_alive,
+            );
             seen.work.tick(
                 (
                     self.gateway.state().application.consumption(),
@@ -88,7 +87,12 @@ impl Run<'_> {
                 self.groups.backlog_at_start(&ends),
                 seen.results.since.max(seen.work.since),
             );
-            let state = describe(lag, backlog, is_alive);
+            let waiting = finding
+                .as_ref()
+                .filter(|_| lag == Some(0))
+                .and_then(|finding| self.judge.waiting(finding));
+            let is_committed = is_committed && waiting.is_none();
+            let state = waiting.unwrap_or_else(|| describe(lag, backlog, is_alive));
             match finding {
                 _ if seen.check_changes != changes => {}
                 Some(finding) if is_committed && is_second_look && backlog == 0 => {
@@ -110,10 +114,13 @@ impl Run<'_> {
                     self.restart_consumer(&mut seen).await?;
                     seen.is_revived = true;
                 }
-                _ if clock::mono()
-                    > last_change + self.options.timeout.max(3 * self.quiet_time())
+                // On a busy machine, the quiet time can take longer than the timeout.
+                _ if (is_quiet || !is_committed || !is_alive)
+                    && clock::mono()
+                        > last_change + self.options.timeout.max(3 * self.quiet_time())
                     || clock::mono() > began + MAX_TIMEOUTS * self.options.timeout =>
                 {
+                    self.judge.require_reads()?;
                     let finding = finding
                         .map(|finding| format!("; so far, {}", finding.message))
                         .unwrap_or_default();
@@ -133,18 +140,21 @@ impl Run<'_> {
             .gateway
             .count_instances(|application, index| application.has_fetched(index))
             > 0;
+        let consumers = Vec::from_iter(
+            (0..self.options.instances()).filter(|index| self.supervisor.is_consumer(*index)),
+        );
         let state = self.gateway.state();
         // A standby that waits for a lock, say, is not ready and need not send anything.
         let is_alive = |index: usize| {
             !state.application.is_ready(index)
                 || state.endpoints[index].last_request.is_some_and(is_recent)
         };
-        has_fetched && (0..state.endpoints.len()).all(is_alive)
+        has_fetched && consumers.into_iter().all(is_alive)
     }
 
     /// Returns true if a later stage of the program holds records of another topic.
     fn has_other_work(&self) -> bool {
-        let is_input = |topic: &&str| self.options.reads.iter().any(|(name, _)| name == topic);
+        let is_input = |topic: &&str| self.options.is_input(topic);
         !self
             .gateway
             .state()

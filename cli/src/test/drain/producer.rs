@@ -1,4 +1,4 @@
-//! Waits for a program that only produces.
+//! Waits for a program that only produces, by itself or for the requests of `--load`.
 //!
 //! It has finished when it has exited successfully, or has stopped writing. One that never stops is judged by the records that it had
 //! sent when the faults ended.
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use highwater_io_real::clock;
 
-use super::{Idle, TICK};
+use super::{Idle, SETTLED, TICK};
 use crate::test::judge::{Finding, Stop};
 use crate::test::{Run, check};
 
@@ -37,7 +37,12 @@ impl Run<'_> {
                 };
             let is_finished = !has_open_transaction && (has_exited || idle.time >= quiet_time);
             let is_settled = self.options.input.is_none() && owed.time >= quiet_time;
+            // All that the load has sent may be there long before the quiet time is over.
+            let is_complete = self.options.load.is_some()
+                && !has_open_transaction
+                && (SETTLED..2 * SETTLED).contains(&idle.time);
             let finding = match missing {
+                None if is_complete && self.run_check().await?.is_none() => return Ok(()),
                 None if is_finished => match self.run_check().await? {
                     None => return Ok(()),
                     failed => failed,
@@ -47,11 +52,19 @@ impl Run<'_> {
                 missing => missing.filter(|_| {
                     is_finished
                         || is_settled
+                            && self.options.is_source()
                             && !has_open_transaction
                             && self.judge.outputs_of_debtors() > outputs_before
                 }),
             };
-            match finding {
+            // On a busy machine, the quiet time can take longer than the timeout.
+            let is_settling = is_alive
+                && idle.since < began + self.options.timeout
+                && (SETTLED..quiet_time).contains(&idle.time);
+            let waiting = finding
+                .as_ref()
+                .and_then(|finding| self.judge.waiting(finding));
+            match finding.filter(|_| waiting.is_none()) {
                 Some(finding) if is_restarted || has_exited => {
                     return Err(self.judge.conclude(finding));
                 }
@@ -62,12 +75,16 @@ impl Run<'_> {
                     (idle, owed, began, is_restarted) =
                         (Idle::default(), Idle::default(), clock::mono(), true);
                 }
-                None if clock::mono() > began + self.options.timeout.max(3 * quiet_time) => {
+                None if clock::mono() > began + self.options.timeout.max(3 * quiet_time)
+                    && !is_settling =>
+                {
                     return self.stop_producer().await;
                 }
                 None => self.show_wait(
                     &mut shown,
-                    "the program has neither exited nor stopped writing",
+                    waiting
+                        .as_deref()
+                        .unwrap_or("the program has neither exited nor stopped writing"),
                 ),
             }
         }
@@ -87,7 +104,7 @@ impl Run<'_> {
         finding.map_or(Ok(()), |finding| {
             Err(Stop::Unknown(format!(
                 "the program did not finish within --timeout; so far, {}",
-                finding.message
+                self.judge.waiting(&finding).unwrap_or(finding.message)
             )))
         })
     }
