@@ -18,37 +18,50 @@ jobs:
   build:
     strategy:
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
       - name: Install the tools
+        if: runner.os == 'Linux'
         run: |
           sudo apt-get update -qq
           sudo apt-get install -y -qq buildah umoci
           command -v busybox || sudo apt-get install -y -qq busybox
           # buildah needs a user namespace, which Ubuntu restricts by default.
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      # In the Dockerfile's Debian, because a binary that is linked on the runner would need the runner's newer glibc.
-      - name: Compile
+      - name: Install the Dockerfile's version of Rust
+        run: rustup default "$(sed -n 's/^FROM rust:\([0-9.]*\)-.*/\1/p' deploy/Dockerfile)"
+      - name: Compile and package
         run: |
-          docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/src" --workdir /src --env CARGO_HOME=/tmp/cargo \
-            "$(sed -n 's/^FROM \(.*\) AS build$/\1/p' deploy/Dockerfile)" cargo build --locked --profile dist --bin highwater
+          ci/release
+          mvn -B -f java "-Dhighwater.directory=$PWD/target/dist" install
+          jar=$(basename java/target/highwater-junit-*.jar .jar)
+          cp "java/target/$jar.jar" "target/dist/$jar-$(rustc --print host-tuple).jar"
       - name: Compare the tag with the version
         if: github.ref_type == 'tag'
         run: test "v$(target/dist/highwater --version | cut -d ' ' -f 2)" = "$GITHUB_REF_NAME"
-      - name: Package
-        run: ci/release target/dist/highwater
-      - name: Run the image and the wheel
+      - name: Run the image, and the wheel on glibc 2.28
+        if: runner.os == 'Linux'
         run: |
           sudo ci/lane deploy image --binary target/dist/highwater --image target/dist/*.oci.tar
+          docker run --rm --volume "$PWD/target/dist:/dist:ro" python:3.11-slim-buster \
+            sh -c 'pip install --no-index /dist/*.whl && highwater sandbox -- highwater topics list -b "{bootstrap}"'
+      - name: Run the examples with the wheel and the jar
+        run: |
           python3 -m venv "$RUNNER_TEMP/wheel"
           "$RUNNER_TEMP/wheel/bin/pip" install --no-index target/dist/*.whl
-          "$RUNNER_TEMP/wheel/bin/highwater" --version
+          "$RUNNER_TEMP/wheel/bin/pip" install -r examples/python/requirements.txt
+          "$RUNNER_TEMP/wheel/bin/pytest" examples/python
+          mvn -B -f examples/java test
       - uses: actions/upload-artifact@v4
         with:
-          name: packages-${{ runner.arch }}
+          name: packages-${{ runner.os }}-${{ runner.arch }}
           path: target/dist/highwater-*
           if-no-files-found: error
 
