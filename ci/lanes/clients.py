@@ -1,7 +1,7 @@
 """Foreign clients against a real node, and bad input: clients [-k WORDS] [FILES] (the rest goes to pytest).
 
 Files are the test_*.py in ci/system (librdkafka, Kafka's own tools and Connect, franz-go, kafkajs, kafka-python, aiokafka, kcat), apart
-from those that the lanes `console` and `examples` run.
+from those that the lanes `console`, `services` and `examples` run.
 """
 import pathlib
 import sys
@@ -14,7 +14,7 @@ from support.run import ROOT, Failed, lane, sh
 
 
 SYSTEM = ROOT / "ci" / "system"
-PATHS = sorted(path for path in SYSTEM.rglob("test_*.py") if path.parent.name not in ("console", "timeline") or path.name == "test_smoke.py")
+PATHS = sorted(path for path in SYSTEM.rglob("test_*.py") if path.parent.name not in ("console", "services", "timeline") or path.name == "test_smoke.py")
 # Most tests wait: for members of a group, for a node that starts. Those of one file share a node, and run one after another.
 SIDE_BY_SIDE = ["-n", "4", "--dist", "loadfile"]
 

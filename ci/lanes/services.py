@@ -12,24 +12,27 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from support import cargo, kafka
-from support.cache import locked, python
+from support.cache import apt, conda_program, locked, npm, python
 from support.run import ROOT, Failed, lane, say, sh
 
 SOURCES = ROOT / "ci" / "system" / "services"
 BUILD = cargo.TARGET / "services-build"
 RUNS = cargo.TARGET / "services"
 REPORT_WITHIN_SECONDS = 120
+# For a service with several stages, topics or frameworks.
+SHAPE_WITHIN_SECONDS = 180
 # `highwater test` should give up by itself long before.
-HANG_SECONDS = 600
+HANG_SECONDS = 900
 CORRECT_SEEDS = 10
 CORRECT = "correct"
 
@@ -44,9 +47,9 @@ def interpreter() -> str:
 
 
 @functools.cache
-def java_command() -> list[str]:
-    jars = kafka.classpath(kafka.VERSIONS[-1], SOURCES / "java" / "pom.xml")
-    sources = sorted((SOURCES / "java").glob("*.java"))
+def java_command(directory: str = "java") -> list[str]:
+    jars = kafka.classpath(kafka.VERSIONS[-1], SOURCES / directory / "pom.xml")
+    sources = sorted((SOURCES / directory).glob("*.java"))
     digest = hashlib.sha256(b"".join([jars.encode(), *(source.read_bytes() for source in sources)])).hexdigest()[:12]
     classes = BUILD / f"java-{digest}"
     with locked("services.lock"):
@@ -86,9 +89,27 @@ def example_service(name: str, variant: str) -> list[str]:
     return [interpreter(), str(ROOT / "examples" / "python" / f"{name}.py"), "{bootstrap}", "{instance}", *flags]
 
 
+def spring_service(name: str, variant: str) -> list[str]:
+    return [*java_command("spring"), name.capitalize(), variant]
+
+
+def faststream_service(name: str, variant: str) -> list[str]:
+    packages = [f"faststream[confluent]=={'0.7.8' if variant == CORRECT else variant}", "confluent-kafka==2.16.1"]
+    return [str(python(packages)), str(SOURCES / "libraries" / f"faststream_{name}.py")]
+
+
+def platformatic_service(name: str, variant: str) -> list[str]:
+    modules = npm(f"@platformatic/kafka@{'2.12.1' if variant == CORRECT else variant}")
+    node = conda_program("node", "nodejs", "24")
+    return ["env", f"NODE_PATH={modules}", str(node), str(SOURCES / "libraries" / f"platformatic_{name}.cjs")]
+
+
 # By the first word of a service's name. Each builds what is needed, and returns the command of one variant.
 COMMANDS: dict[str, Callable[[str, str], list[str]]] = {
-    "python": python_service, "java": java_service, "go": go_service, "example": example_service,
+    "python": python_service, "java": java_service, "go": go_service, "example": example_service, "spring": spring_service,
+    "faststream": faststream_service, "platformatic": platformatic_service,
+    # Its file names the programs.
+    "file": lambda _name, _variant: [],
 }
 
 
@@ -99,6 +120,8 @@ class Service:
     # What `highwater test` must report for each variant with a bug.
     bugs: dict[str, str]
     has_check: bool = False
+    # For some variants, a pattern for the start of the reported cause, in the form `CODE: TEXT`.
+    causes: dict[str, str] = field(default_factory=dict)
 
 
 def copies(topic: str, guarantee: str) -> str:
@@ -123,6 +146,22 @@ SERVICES = [
     Service("go-auditor", copies("audit", "exactly-once"), {"shared-id": FENCING, "read-uncommitted": ABORTED}),
     Service("go-dispatcher", copies("dispatches", "at-least-once") + " --ordered", {"round-robin": REORDERED}),
     Service("go-forwarder", copies("forwarded", "at-least-once"), {"mark-first": LOST, "ignored-send-error": LOST}),
+    Service("python-join", "--reads orders --reads payments --join --writes paid", {"memory-state": LOST},
+            causes={"memory-state": "commit-before-join"}),
+    Service("python-totals", "--reads orders --topic totals --input orders.jsonl --match json:id"
+            " --check 'python python/check_totals.py {topics}'", {"no-dedup": CHECK_FAILED}, causes={"no-dedup": "redelivered"}),
+    Service("python-fanout", "--reads orders --writes invoices --also-writes audit --topic dead --faults all,malformed-input",
+            {"unchecked-audit": LOST, "no-dead-letters": "blocked by a malformed record"},
+            causes={"unchecked-audit": "ignored-send-error: .* to audit", "no-dead-letters": "poison-record"}),
+    Service("file-chain", "--config chain.toml", {"commit-first": LOST}, causes={"commit-first": "commit-before-write: shipping"}),
+    Service("python-checkout", "--writes orders --match json:id"
+            " --load 'curl -fsS --noproxy 127.0.0.1 -X PUT 127.0.0.1:{port}/orders/{n} && echo {n}'",
+            {"delete-first": LOST}, causes={"delete-first": "accept-before-write"}),
+    Service("spring-billing", "--config spring/highwater.toml", {"unawaited-send": LOST},
+            causes={"unawaited-send": "(commit-before-write|ignored-send-error): .* to invoices"}),
+    # Publicly reported bugs. A variant is the library's version.
+    Service("faststream-copy", copies("invoices", "at-least-once"), {"0.6.2": LOST}, causes={"0.6.2": "commit-before-write"}),
+    Service("platformatic-relay", "--writes orders", {"2.2.3": LOST}, causes={"2.2.3": "reused-sequence"}),
 ]
 
 
@@ -141,7 +180,9 @@ class Case:
 
     def arguments(self) -> list[str]:
         """Builds the service, and returns the arguments of `highwater test`."""
-        options = self.service.options.split()
+        options = shlex.split(self.service.options)
+        if "--load" in options:
+            apt("curl", "curl")
         if self.service.has_check:
             options += ["--check", shlex.join([interpreter(), str(SOURCES / "python" / "check_effects.py")]) + " {dir} {input}"]
         language, _, name = self.service.name.partition("-")
@@ -157,6 +198,7 @@ class Outcome:
     kind: str | None
     warnings: list[str]
     seconds: float
+    cause: str = ""
 
 
 def execute(command: list[str], directory: pathlib.Path) -> Outcome:
@@ -165,7 +207,7 @@ def execute(command: list[str], directory: pathlib.Path) -> Outcome:
     (directory / "command.txt").write_text(shlex.join(command) + "\n")
     began = time.monotonic()
     with (open(directory / "stdout.json", "w") as stdout, open(directory / "stderr.txt", "w") as stderr,
-          subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr) as process):
+          subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, cwd=SOURCES) as process):
         try:
             process.wait(HANG_SECONDS)
         except subprocess.TimeoutExpired:
@@ -182,7 +224,9 @@ def execute(command: list[str], directory: pathlib.Path) -> Outcome:
         return Outcome("no report", None, [], seconds)
     if process.returncode != {"passed": 0, "violation": 1, "unknown": 2}[report["verdict"]]:
         return Outcome(f"exit {process.returncode}", None, [], seconds)
-    return Outcome(report["verdict"], (report["violation"] or {}).get("kind"), [one["code"] for one in report["warnings"]], seconds)
+    violation = report["violation"] or {}
+    cause = "{code}: {text}".format(**violation["cause"]) if violation else ""
+    return Outcome(report["verdict"], violation.get("kind"), [one["code"] for one in report["warnings"]], seconds, cause)
 
 
 def problem(case: Case, outcome: Outcome) -> str | None:
@@ -191,7 +235,10 @@ def problem(case: Case, outcome: Outcome) -> str | None:
         return None if outcome.verdict == "passed" else "expected a pass"
     if outcome.kind != case.expected:
         return f"expected {case.expected}"
-    return f"took more than {REPORT_WITHIN_SECONDS} s" if outcome.seconds > REPORT_WITHIN_SECONDS else None
+    if not re.match(cause := case.service.causes.get(case.variant, "(?!unexplained)"), outcome.cause):
+        return f"expected the cause {cause}"
+    limit = SHAPE_WITHIN_SECONDS if case.service.causes else REPORT_WITHIN_SECONDS
+    return f"took more than {limit} s" if outcome.seconds > limit else None
 
 
 @contextlib.contextmanager
@@ -204,16 +251,29 @@ def cpu_hogs(count: int) -> Iterator[None]:
         yield
 
 
-def run_cases(runs: list[tuple[Case, int]], jobs: int, busy: bool) -> dict[str, int]:
+def find_binary() -> str:
     binary = os.environ.get("HIGHWATER_BINARY") or str(cargo.build("highwater"))
-    if not shutil.which(binary):
+    if not (found := shutil.which(binary)):
         raise Failed(f"{binary} is not an executable")
+    return os.path.abspath(found)
+
+
+def run_verdicts(jobs: int) -> dict[str, int]:
+    command = [interpreter(), "-m", "pytest", "-pno:cacheprovider", "--tb=short", "-n", str(jobs), SOURCES]
+    done = sh(command, {"HIGHWATER_BINARY": find_binary()}, quiet=True)
+    return {"tests": int(re.findall(r"(\d+) passed", done.stdout)[-1])}
+
+
+def run_cases(runs: list[tuple[Case, int]], jobs: int, busy: bool) -> dict[str, int]:
+    binary = find_binary()
     # Everything is built before the first run, so that no compiler counts against a run's time.
     arguments = {case.name: case.arguments() for case, _ in runs}
+    path = f"PATH={os.path.dirname(interpreter())}:{os.environ['PATH']}"
 
     def run(case: Case, seed: int) -> Outcome:
         directory = RUNS / f"{case.name}-{seed}"
-        return execute([binary, "test", "--seed", str(seed), "--out", str(directory), "--output", "json", *arguments[case.name]], directory)
+        command = ["env", path, f"VARIANT={case.variant}", binary, "test"]
+        return execute([*command, "--seed", str(seed), "--out", str(directory), "--output", "json", *arguments[case.name]], directory)
 
     failed, slowest = [], 0.0
     with cpu_hogs(2 * (os.cpu_count() or 1) if busy else 0), contextlib.ExitStack() as stack:
@@ -224,6 +284,8 @@ def run_cases(runs: list[tuple[Case, int]], jobs: int, busy: bool) -> dict[str, 
         for future in concurrent.futures.as_completed(futures):
             (case, seed), outcome = futures[future], future.result()
             line = f"{case.name:34} seed={seed:<3} {outcome.verdict:9} {outcome.kind or '-':18} {outcome.seconds:4.0f} s"
+            if outcome.cause:
+                line += f"  cause={outcome.cause.partition(':')[0]}"
             if outcome.warnings:
                 line += f"  warnings={','.join(outcome.warnings)}"
             if wrong := problem(case, outcome):
@@ -242,6 +304,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="ci/lane services", description=__doc__)
     parser.add_argument("--bugs", action="store_true", help="run the variants with a bug; by default both kinds run")
     parser.add_argument("--correct", action="store_true", help="run the correct versions")
+    parser.add_argument("--verdicts", action="store_true", help="run only the short cases of test_verdicts.py")
     parser.add_argument("--seeds", type=int, metavar="N", help=f"by default 1 for a bug, and {CORRECT_SEEDS} for a correct version")
     parser.add_argument("--first-seed", type=int, default=1, metavar="N")
     parser.add_argument("--only", nargs="+", default=["*"], metavar="NAME", help="these cases; a name may be a pattern, such as 'go-*'")
@@ -251,6 +314,9 @@ def main() -> None:
     given = parser.parse_args()
     if given.jobs < 1 or (given.seeds is not None and given.seeds < 1):
         parser.error("--jobs and --seeds must be at least 1")
+    if given.verdicts:
+        lane("services", lambda: run_verdicts(given.jobs))
+        return
     if unknown := [pattern for pattern in given.only if not fnmatch.filter([case.name for case in CASES], pattern)]:
         parser.error(f"unknown case {' '.join(unknown)}; --list prints the cases")
     cases = [case for case in CASES if any(fnmatch.fnmatch(case.name, pattern) for pattern in given.only)]

@@ -52,7 +52,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "mutants": mutants,
     "interleavings": lambda: [("interleavings",)],
     "shrink": lambda: [("shrink",)],
-    "examples": lambda: [("examples",), ("sandbox", "rdkafka"), ("dependent", "--build")],
+    "examples": lambda: [("examples",), ("sandbox", "rdkafka"), ("sandbox", "java"), ("dependent", "--build")],
     "compat": lambda: [("compat", "crates"), ("compat", "behaviour")],
     "rustdoc": lambda: [("rustdoc",)],
     "errors": lambda: [("errors",)],
@@ -69,7 +69,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "tiering": lambda: [("tiering", "s3"), ("tiering", "azure"), ("tiering", "jepsen"), ("tiering", "upgrade")],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
     "services": lambda: [("services", "--bugs"), ("services", "--correct"), ("services", "--correct", "--busy", "--first-seed", "11"),
-                         ("shop",)],
+                         ("services", "--verdicts"), ("shop",)],
 }
 
 

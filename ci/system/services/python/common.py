@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Iterator
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
 
 
 def arguments(*bugs: str) -> argparse.Namespace:
@@ -54,6 +54,24 @@ def poll(consumer: Consumer, stop: threading.Event) -> Iterator[Message]:
         if message.error():
             raise KafkaException(message.error())
         yield message
+
+
+def batches(consumer: Consumer, topics: list[str]) -> Iterator[list[Message]]:
+    """Subscribes, and yields the records of each poll until SIGTERM."""
+    stop = stop_on_sigterm()
+    consumer.subscribe(topics)
+    while not stop.is_set():
+        messages = consumer.consume(50, 0.05)
+        for message in messages:
+            if message.error():
+                raise KafkaException(message.error())
+        if messages:
+            yield messages
+
+
+def commit(consumer: Consumer, messages: list[Message]) -> None:
+    ends = {(message.topic(), message.partition()): message.offset() + 1 for message in messages}
+    consumer.commit(offsets=[TopicPartition(*partition, end) for partition, end in ends.items()], asynchronous=False)
 
 
 def order_id(message: Message) -> str:
