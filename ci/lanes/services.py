@@ -160,7 +160,8 @@ SERVICES = [
     Service("spring-billing", "--config spring/highwater.toml", {"unawaited-send": LOST},
             causes={"unawaited-send": "(commit-before-write|ignored-send-error): .* to invoices"}),
     # Publicly reported bugs. A variant is the library's version.
-    Service("faststream-copy", copies("invoices", "at-least-once"), {"0.6.2": LOST}, causes={"0.6.2": "commit-before-write"}),
+    Service("faststream-copy", copies("invoices", "at-least-once"), {"0.6.2": LOST},
+            causes={"0.6.2": "commit-before-write|ignored-send-error"}),
     Service("platformatic-relay", "--writes orders", {"2.2.3": LOST}, causes={"2.2.3": "reused-sequence"}),
 ]
 

@@ -15,6 +15,7 @@ SAME_KEYS = """'keys() { grep -o "record-[0-9]*" "$1" | sort -u; }; [ "$(keys {i
 
 @pytest.mark.parametrize(("variant", "options", "code", "expected"), [
     ("retry", "--writes invoices --topic retry", PASSED, "retry (other)"),
+    ("late-retry", "--writes invoices --writes retry", UNKNOWN, "use --topic retry"),
     ("late-retry", "--writes invoices --topic retry --timeout 20s", UNKNOWN, "waits in retry"),
     ("correct", "--writes invoices --topic refunds", PASSED, "(empty-topic): no record went through refunds"),
     ("correct", "--writes invoices --reads refunds", PASSED, "refunds (input)"),

@@ -57,15 +57,22 @@ impl History {
         self.steps.get(id).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the IDs that were sent to a topic with different values before `until`, although they were not redelivered.
-    pub(super) fn with_several_values(&self, topic: &str, until: Duration) -> Vec<&Bytes> {
+    /// Returns the IDs that were sent to a topic with different values, although they were not redelivered. `counts` chooses among the
+    /// pairs of consecutive sends.
+    pub(super) fn with_several_values(
+        &self,
+        topic: &str,
+        counts: impl Fn(&Step, &Step) -> bool,
+    ) -> Vec<&Bytes> {
         let differs = |steps: &[Step]| {
-            let steps = &steps[..steps.partition_point(|step| step.time < until)];
-            let values = steps.iter().filter_map(|step| match step.event {
-                Event::Sent { digest, .. } if step.topic == topic => Some(digest),
-                _ => None,
-            });
-            BTreeSet::from_iter(values).len() > 1 && redelivery(steps).is_none()
+            let until = redelivery(steps).map_or(Duration::MAX, |(_, again)| again.time);
+            let sends = steps
+                .iter()
+                .filter(|step| step.is_send() && step.topic == topic && step.time < until);
+            sends
+                .clone()
+                .zip(sends.skip(1))
+                .any(|(one, next)| one.event != next.event && counts(one, next))
         };
         self.steps
             .iter()
@@ -75,7 +82,7 @@ impl History {
     }
 
     /// Returns when the process that took a step ended.
-    fn end_after(&self, step: &Step) -> Duration {
+    pub(super) fn end_after(&self, step: &Step) -> Duration {
         self.exits
             .iter()
             .find(|(time, instance)| *instance == step.instance && *time >= step.time)
@@ -214,10 +221,16 @@ Problem::Malformed => Some(cause("poison-record", "the program exits on a record
         if !is_written && let Some(found) = self.failed_write(&writes, commit) {
             return found;
         }
-        let keeps_ids =
-            self.history.steps.values().any(|steps| {
-                steps.iter().any(Step::is_delivery) && steps.iter().any(Step::is_send)
-            });
+        let delivered = self
+            .history
+            .steps
+            .values()
+            .filter(|steps| steps.iter().any(Step::is_delivery));
+        let keeps_ids = 2 * delivered
+            .clone()
+            .filter(|steps| steps.iter().any(Step::is_send))
+            .count()
+            > delivered.count();
         if let Some(commit) = commit.filter(|_| keeps_ids && writes.is_empty()) {
             return cause(
                 "commit-before-write",

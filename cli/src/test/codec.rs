@@ -62,6 +62,11 @@ impl Codec {
         let own = std::env::var("SCHEMA_REGISTRY_URL").ok().filter(|_| {
             encoders.is_empty()
                 && !options
+                    .load
+                    .iter()
+                    .chain(&options.check)
+                    .any(|script| script.contains("{registry}"))
+                && !options
                     .programs
                     .iter()
                     .any(|program| program.uses("{registry}"))

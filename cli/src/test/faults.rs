@@ -117,6 +117,27 @@ impl Run<'_> {
             self.report.untried = self.untried(&progress);
         }
         self.feed.flush();
+        self.await_acceptance().await
+    }
+
+    /// Fails if the program accepts no request after the last fault. It would then pass, because it owes nothing.
+    async fn await_acceptance(&mut self) -> Result<(), Stop> {
+        let (before, deadline) = (
+            self.load.accepted.get(),
+            clock::mono() + self.options.timeout,
+        );
+        while self.options.load.is_some()
+            && !self.load.is_finished.get()
+            && self.load.accepted.get() == before
+        {
+            if clock::mono() > deadline {
+                return Err(Stop::Unknown(
+                    "after the last fault, the program accepted no request within --timeout"
+                        .to_owned(),
+                ));
+            }
+            self.supervisor.sleep(Duration::from_millis(20)).await?;
+        }
         Ok(())
     }
 
@@ -247,7 +268,7 @@ impl Run<'_> {
     /// Restarts a program that has stopped processing its input, as an operator would, and gives up if that does not help.
     async fn watch(&mut self, progress: &mut Progress) -> Result<(), Stop> {
         let processed = if self.options.reads.is_empty() {
-            0
+            self.load.accepted.get()
         } else {
             self.gateway.processed(self.options)
         };

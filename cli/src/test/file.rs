@@ -177,6 +177,7 @@ impl Arguments {
         let mut end = 0;
         for program in &mut options.programs {
             let count = match self.is_given("instances") {
+                _ if program.is_spared() => program.instances,
                 true => options.instances,
                 false => program.instances.or(options.instances),
             };
@@ -296,7 +297,7 @@ impl Arguments {
 fn values(name: &str, value: &Value, directory: &Path) -> Result<Vec<OsString>, String> {
     let list = value
         .as_array()
-        .map_or(std::slice::from_ref(value), Vec::as_slice);
+        .map_or_else(|| std::slice::from_ref(value), Vec::as_slice);
     if list.is_empty() && name == "faults" {
         return Ok(vec!["none".into()]);
     }

@@ -191,6 +191,11 @@ impl<'a> Judge<'a> {
         let feed = self.feed.state();
         let inputs = BTreeSet::from_iter(feed.records.iter().map(|fed| &fed.id));
         entries.retain(|entry| ids.contains(&entry.id) || !self.is_injected(&entry.id));
+        if !feed.malformed.is_empty() {
+            // A handler may invent an ID for the dead letter of a record that it cannot parse.
+            let main = self.output.ids_of(&output[0].0);
+            entries.retain(|entry| ids.contains(&entry.id) || main.contains(&entry.id));
+        }
         // These may have an output but need none: a request without a response, a record that was sent after the faults, half of a join,
         // and the record of another input.
         let is_open = self.options.load.is_some() || self.is_self_reported();
@@ -244,7 +249,9 @@ impl<'a> Judge<'a> {
             Kind::Duplicated => {
                 self.require_match(output, &self.expected(output))?;
                 self.require_alternatives(output, true)?;
-                Err(Stop::Violation(finding))
+                Err(self
+                    .doubtful_key(output)
+                    .map_or(Stop::Violation(finding), Stop::Unknown))
             }
             _ if violation.is_final => Err(Stop::Violation(finding)),
             _ => Ok(Some((
@@ -264,7 +271,13 @@ impl<'a> Judge<'a> {
 
     /// Returns true for the ID of a record that a fault has added to the input.
     fn is_injected(&self, id: &Bytes) -> bool {
-        self.is_aborted(id) || self.feed.state().malformed.iter().any(|fed| fed.id == id)
+        self.is_aborted(id)
+            || self
+                .feed
+                .state()
+                .malformed
+                .iter()
+                .any(|fed| fed.id == id || fed.record.key.as_ref() == Some(id))
     }
 
     fn is_aborted(&self, id: &Bytes) -> bool {

@@ -99,19 +99,14 @@ impl<'a> Load<'a> {
         std::future::pending().await
     }
 
-    /// Returns the ports of the programs that have `{port}`, or else of the first. If they are in use, waits until they are open.
+    /// Returns the ports of the program that has `{port}`, or else of the first. If they are in use, waits until they are open.
     async fn await_ports(&self, is_used: bool) -> Vec<u16> {
-        let mut servers = Vec::from_iter(
-            self.options
-                .programs
-                .iter()
-                .filter(|program| program.uses("{port}")),
-        );
-        let is_used = is_used || !servers.is_empty();
-        if servers.is_empty() {
-            servers.push(&self.options.programs[0]);
-        }
-        let indexes = servers.iter().flat_map(|program| program.indexes.clone());
+        let server = self
+            .options
+            .servers()
+            .next()
+            .unwrap_or_else(|| &self.options.programs[0]);
+        let (is_used, indexes) = (is_used || server.uses("{port}"), server.indexes.clone());
         let ports = Vec::from_iter(indexes.map(|index| self.gateway.state().endpoints[index].port));
         for port in ports.iter().filter(|_| is_used) {
             let is_open =
@@ -163,6 +158,11 @@ impl<'a> Load<'a> {
             match status {
                 Some(status) if matches!(status.code(), Some(126 | 127)) => {
                     return Err(failed(status));
+                }
+                Some(status) if !status.success() && !script.contains(COUNTER) => {
+                    return Err(Stop::Unknown(format!(
+                        "the load command failed ({status}): it must survive failed requests, or have {COUNTER} to run again"
+                    )));
                 }
                 Some(_) => return Ok(()),
                 None => {}

@@ -223,6 +223,11 @@ impl Options {
                 "name the program's first output with --writes, or judge it with --check alone",
             );
         }
+        if self.load.is_some() && self.servers().count() > 1 {
+            return invalid(
+                "several programs have {port}: keep it for the one that gets --load, and let the others read HIGHWATER_PORT",
+            );
+        }
         if self.join && self.inputs().count() < 2 {
             return invalid("--join needs two or more --reads");
         }
@@ -307,6 +312,16 @@ impl Options {
         self.programs
             .last()
             .map_or(0, |program| program.indexes.end)
+    }
+
+    /// Returns the programs that could get the load. One without faults counts only if no other has `{port}`, because it may be a mock.
+    pub(super) fn servers(&self) -> impl Iterator<Item = &Program> {
+        let servers = self
+            .programs
+            .iter()
+            .filter(|program| program.uses("{port}"));
+        let are_all_spared = servers.clone().all(Program::is_spared);
+        servers.filter(move |program| are_all_spared || !program.is_spared())
     }
 
     pub(super) fn program_of(&self, instance: usize) -> &Program {

@@ -139,12 +139,17 @@ impl Report {
         state
             .timeline
             .finish(time, result.is_err().then_some((&heading, &message)));
-        coverage.gaps.extend((!self.untried.is_empty()).then(|| {
-            format!(
-                "{} less likely faults; a longer --duration tries them",
-                self.untried.len()
-            )
-        }));
+        coverage.gaps.extend(
+            self.untried
+                .first()
+                .filter(|first| !first.aim.is_essential())
+                .map(|_| {
+                    format!(
+                        "{} less likely faults; a longer --duration tries them",
+                        self.untried.len()
+                    )
+                }),
+        );
         let outcome = Outcome {
             result,
             heading,

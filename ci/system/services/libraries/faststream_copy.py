@@ -16,9 +16,9 @@ async def bill(order: dict[str, object], message: KafkaMessage) -> None:
         await broker.publish(order, "invoices", key=str(order["id"]).encode())
         # `message.ack()` commits in the background, and can then include the next order.
         await message.consumer.commit(asynchronous=False)
-    except BaseException:
-        # The next commit would include this order.
-        os._exit(1)
+    except Exception as error:
+        # This stops the subscriber, whose next commit would include this order.
+        raise SystemExit(1) from error
 
 
 broker.subscriber("orders", group_id="billing", auto_offset_reset="earliest", ack_policy=AckPolicy.MANUAL)(bill)

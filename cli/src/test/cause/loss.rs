@@ -109,7 +109,7 @@ impl Case<'_> {
         cause(
             "never-delivered",
             format!(
-                "the consumer began to read behind {}, and never received it",
+                "the consumer began to read after {}, and never received it",
                 self.record()
             ),
             "Start at the earliest offset when a partition has no commit, and commit no more than the last processed offset plus one.",
@@ -132,6 +132,36 @@ impl Case<'_> {
                 .first()
                 .map_or("the output", |(topic, _)| topic),
         );
+        let program = self.options.program_of(commit.instance);
+        let sends = |steps: &[Step]| {
+            steps
+                .iter()
+                .any(|step| step.is_send() && program.indexes.contains(&step.instance))
+        };
+        if self.options.programs.len() > 1
+            && !self
+                .history
+                .steps
+                .values()
+                .any(|steps| sends(steps) && steps.iter().any(|step| step.topic == *from))
+        {
+            return cause(
+                "unexplained",
+                format!(
+                    "{record} cannot be followed beyond {}, whose records have other IDs",
+                    program.title()
+                ),
+                "Give the topic between the programs its own match in --config, to see which program loses the record.",
+            );
+        }
+        let to = if self.options.programs.len() > 1
+            && !self.history.steps.values().flatten().any(|step| {
+                step.is_send() && step.topic == to && program.indexes.contains(&step.instance)
+            }) {
+            "the next topic"
+        } else {
+            to
+        };
         let first_fault = self.faults.first().map_or(Duration::MAX, |(time, _)| *time);
         let is_later =
             |step: &Step| step.topic == *from && step.is_delivery() && step.time > commit.time;

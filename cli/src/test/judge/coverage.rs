@@ -217,6 +217,15 @@ impl Judge<'_> {
             warnings.push(Warning::new("empty-topic", format!("no record went through {}: name an input with --reads, or add records for that path to --input", empty.join(", "))));
         }
         for output in self.options.outputs() {
+            warnings.extend(
+                self.doubtful_key(output)
+                    .map(|why| Warning::new("shared-id", why)),
+            );
+            warnings.extend(
+                self.consumed_alternatives(output)
+                    .into_iter()
+                    .map(|(_, why)| Warning::new("consumed-alternative", why)),
+            );
             warnings.extend(self.overlaps(output).map(|(other, ids)| {
                 Warning::new("overlap", overlap_message(&output[0].0, other, ids.len()))
             }));

@@ -8,11 +8,15 @@ use highwater_testkit::delivery::{Entry, Kind};
 use highwater_testkit::{Event, quoted};
 
 use super::{Finding, Judge, Problem, Stop};
+use crate::test::cause::Step;
 use crate::test::options::{Guarantee, Topic, has_topic};
 use crate::test::output::Stored;
 
 /// A program that sends a record again may change its value, such as a timestamp. It does not do so for most of this many records.
 const MIN_SAMPLE: usize = 50;
+
+/// For this long after the start of a fault, a program may send a record again because of it.
+const FAULT_EFFECT: Duration = Duration::from_secs(3);
 
 impl Judge<'_> {
     /// Turns a finding into a verdict, once the program has had its time.
@@ -47,6 +51,14 @@ impl Judge<'_> {
         self.require_traffic()?;
         self.options.outputs().try_for_each(|output| {
             self.require_unique_ids(output, true)?;
+            // Only its name tells a retry topic from a dead-letter topic with a listener. The latter gets a warning.
+            if let Some((_, why)) = self
+                .consumed_alternatives(output)
+                .into_iter()
+                .find(|(topic, _)| topic.to_lowercase().contains("retry"))
+            {
+                return Err(Stop::Unknown(why));
+            }
             self.require_alternatives(output, false)
         })
     }
@@ -151,16 +163,23 @@ impl Judge<'_> {
             .iter()
             .filter(|(topic, _)| *topic == output[0].0 || self.is_self_reported())
         {
-            // Without an input or a rule, nothing suggests that keys are IDs. Otherwise a fault may explain a second value.
-            let until = if self.is_self_reported() && !self.options.has_matcher(topic) {
-                Duration::MAX
-            } else {
-                self.first_fault()
+            let state = self.gateway.state();
+            let (history, faults) = (&state.history, state.timeline.faults());
+            let first_fault = faults.first().map_or(Duration::MAX, |(time, _)| *time);
+            // A fault may explain a second value, such as a new timestamp. A program that only produces has no time before the faults.
+            let is_undisturbed = |one: &Step, next: &Step| {
+                let is_calm = self.is_self_reported()
+                    && one.instance == next.instance
+                    && history.end_after(one) > next.time
+                    && next.time < one.time + FAULT_EFFECT
+                    && faults
+                        .iter()
+                        .all(|(time, _)| *time + FAULT_EFFECT < one.time || *time > next.time);
+                next.time < first_fault || is_calm
             };
-            let history = &self.gateway.state().history;
-            let mut shared = history.with_several_values(topic, until);
+            let mut shared = history.with_several_values(topic, is_undisturbed);
             if shared.is_empty() && is_final && self.output.of(topic).count() >= MIN_SAMPLE {
-                shared = Some(history.with_several_values(topic, Duration::MAX))
+                shared = Some(history.with_several_values(topic, |_, _| true))
                     .filter(|ids| 2 * ids.len() > self.output.ids_of(topic).len())
                     .unwrap_or_default();
             }
@@ -179,6 +198,31 @@ impl Judge<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Describes a key that was sent with different values, if neither an input nor a rule suggests that keys are IDs.
+    pub(super) fn doubtful_key(&self, output: &[Topic]) -> Option<String> {
+        let history = &self.gateway.state().history;
+        output.iter().filter(|(topic, _)| self.is_self_reported() && !self.options.has_matcher(topic)).find_map(|(topic, _)| {
+let id = quoted(history.with_several_values(topic, |_, _| true).first()?);
+Some(format!("{id} was sent to {topic} with different values: if those are different records, choose a unique field with --match, and otherwise say --match {}", self.options.matcher(topic)))
+})
+    }
+
+    /// Returns the alternatives that the program itself consumes and in which records have ended, each with a description.
+    pub(super) fn consumed_alternatives<'a>(&self, output: &'a [Topic]) -> Vec<(&'a str, String)> {
+        let application = &self.gateway.state().application;
+        let consumed = output[1..].iter().filter(|(topic, _)| {
+            application
+                .usage()
+                .get(topic)
+                .is_some_and(|usage| !usage.groups.is_empty())
+        });
+        consumed.filter_map(|(topic, _)| {
+let others = output.iter().filter(|(other, _)| other != topic).flat_map(|(other, _)| self.output.ids_of(other));
+let count = self.output.ids_of(topic).difference(&others.collect()).count();
+(count > 0).then(|| (topic.as_str(), format!("{count} records are only in {topic}, which the program also consumes: if they must go on from there, use --topic {topic} instead of --writes")))
+}).collect()
     }
 
     /// Returns the alternatives that share records with an output's first topic, and those records.
@@ -253,7 +297,18 @@ impl Judge<'_> {
                 .committed()
                 .values()
                 .filter_map(|offsets| offsets.get(partition));
+            // Some clients fetch offsets even for a topic from which they only restore state.
+            let is_state = id
+                .as_ref()
+                .is_some_and(|id| !inputs.contains(id) && finding.id.as_ref() != Some(id))
+                && state
+                    .application
+                    .committed()
+                    .values()
+                    .flat_map(|offsets| offsets.keys())
+                    .all(|(topic, _)| *topic != partition.0);
             is_consumed
+                && !is_state
                 && !has_topic(&finding.topics, &partition.0)
                 && !id.as_ref().is_some_and(is_other)
                 && committed.min() <= Some(&record.offset)
