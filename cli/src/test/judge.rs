@@ -250,7 +250,9 @@ impl<'a> Judge<'a> {
                 self.require_match(output, &self.expected(output))?;
                 self.require_alternatives(output, true)?;
                 Err(self
-                    .doubtful_key(output)
+                    .doubtful_id(output)
+                    .filter(|_| !self.options.has_matcher(&output[0].0))
+                    .map(|why| why + ", and otherwise say --match key")
                     .map_or(Stop::Violation(finding), Stop::Unknown))
             }
             _ if violation.is_final => Err(Stop::Violation(finding)),

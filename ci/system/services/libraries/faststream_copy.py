@@ -14,11 +14,11 @@ broker = KafkaBroker(os.environ["KAFKA_BOOTSTRAP_SERVERS"], acks="all", enable_i
 async def bill(order: dict[str, object], message: KafkaMessage) -> None:
     try:
         await broker.publish(order, "invoices", key=str(order["id"]).encode())
-        # `message.ack()` commits in the background, and can then include the next order.
-        await message.consumer.commit(asynchronous=False)
     except Exception as error:
         # This stops the subscriber, whose next commit would include this order.
         raise SystemExit(1) from error
+    # `message.ack()` commits in the background, and can then include the next order.
+    await message.consumer.commit(asynchronous=False)
 
 
 broker.subscriber("orders", group_id="billing", auto_offset_reset="earliest", ack_policy=AckPolicy.MANUAL)(bill)

@@ -1,3 +1,4 @@
+import java.time.Duration;
 import java.util.Map;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaBuilder;
@@ -48,6 +49,8 @@ public class Billing {
         Map<String, Object> settings = Map.of("bootstrap.servers", BOOTSTRAP, "auto.offset.reset", "earliest", "isolation.level", "read_committed");
         var factory = new ConcurrentKafkaListenerContainerFactory<byte[], byte[]>();
         factory.setConsumerFactory(new DefaultKafkaConsumerFactory<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer()));
+        // By default, an authorization error stops this listener while the process keeps running.
+        factory.getContainerProperties().setAuthExceptionRetryInterval(Duration.ofSeconds(1));
         return factory;
     }
 

@@ -218,7 +218,7 @@ impl Judge<'_> {
         }
         for output in self.options.outputs() {
             warnings.extend(
-                self.doubtful_key(output)
+                self.doubtful_id(output)
                     .map(|why| Warning::new("shared-id", why)),
             );
             warnings.extend(

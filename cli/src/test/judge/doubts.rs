@@ -200,12 +200,12 @@ impl Judge<'_> {
         Ok(())
     }
 
-    /// Describes a key that was sent with different values, if neither an input nor a rule suggests that keys are IDs.
-    pub(super) fn doubtful_key(&self, output: &[Topic]) -> Option<String> {
+    /// Describes an ID that was sent with different values, if no input shows that IDs are unique.
+    pub(super) fn doubtful_id(&self, output: &[Topic]) -> Option<String> {
         let history = &self.gateway.state().history;
-        output.iter().filter(|(topic, _)| self.is_self_reported() && !self.options.has_matcher(topic)).find_map(|(topic, _)| {
+        output.iter().filter(|_| self.is_self_reported()).find_map(|(topic, _)| {
 let id = quoted(history.with_several_values(topic, |_, _| true).first()?);
-Some(format!("{id} was sent to {topic} with different values: if those are different records, choose a unique field with --match, and otherwise say --match {}", self.options.matcher(topic)))
+Some(format!("{id} was sent to {topic} with different values: if those are different records, choose a unique field with --match"))
 })
     }
 
