@@ -84,15 +84,6 @@ impl Checkpoint {
         this
     }
 
-    /// As [`Self::continuing`], for an object. It also tells a recovered cluster whether the log has had transactions.
-    pub(crate) fn for_object(log: &Log, end: Offset) -> Self {
-        let any = log.transactions.are_any();
-        Self {
-            transactions: Transactions::restore(any, core::iter::empty(), Vec::new(), Vec::new()),
-            ..Self::continuing(log, end)
-        }
-    }
-
     /// Lowers the recovery point to the last batch boundary that the sparse index knows at or below `cut`. If there have been
     /// transactions, all is to be read again: which were open there is not known any more.
     pub(crate) fn cut(mut self, cut: Offset) -> Self {

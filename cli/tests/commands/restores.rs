@@ -74,14 +74,18 @@ fn a_recovery_reports_an_open_transaction_that_an_object_has_decided() {
 #[test]
 fn later_objects_are_reported_only_if_they_can_be_inconsistent() {
     let node = start("inconsistent", &empty_store("inconsistent"));
-    for topic in ["plain", "txn"] {
-        node.ok(&format!("topics create {topic} {TIERED}"));
-    }
+    node.ok(&format!("topics create plain {TIERED}"));
+    // Its marker starts a segment that is not uploaded.
+    node.ok("topics create txn -c remote.storage.enable=true -c segment.ms=1 -c retention.ms=-1");
     let node = while_stopped(node, "cp -a data backup");
-    node.pipe("produce plain", "later\n");
-    node.pipe("produce txn --transactional-id later", "later\n");
-    for topic in ["plain", "txn"] {
-        node.wait_for(&format!("topics describe {topic} -o json"), r#""bytes":0,"#);
+    node.pipe("produce plain --transactional-id whole", "later\n");
+    node.pipe(
+        "produce txn --transactional-id torn --input json",
+        r#"{"value": "later", "timestamp": 1}"#,
+    );
+    for (topic, uploaded) in [("plain", r#""bytes":0,"#), ("txn", r#""upload_lag":0"#)] {
+        node.wait_for(&format!("topics describe {topic} -o json"), r#""end":2,"#);
+        node.wait_for(&format!("topics describe {topic} -o json"), uploaded);
     }
     let node = recover_backup(node);
     node.wait_for("consume plain", "later");

@@ -1,5 +1,6 @@
 //! The format of an object: batches, then their index, then a footer with the index's length and CRC.
 
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -7,8 +8,9 @@ use bytes::{Buf, Bytes};
 
 use super::segment::{RemoteSegment, UploadId};
 use super::{Cause, RemoteError, RemoteRead, RemoteRecords, Upload};
+use crate::checkpoint::Checkpoint;
 use crate::ids::Offset;
-use crate::log::Aborted;
+use crate::log::{Aborted, Transactions};
 use crate::mutant;
 use crate::records::build::hole;
 use crate::records::{Batch, Header, NO_TIMESTAMP};
@@ -38,6 +40,8 @@ pub struct ObjectWriter {
     is_chunk_closed: bool,
     /// The end of the last batch that was pushed.
     reached: Offset,
+    /// The producers with records in the object that no marker in it has ended, each with its first such offset.
+    open: BTreeMap<i64, Offset>,
 }
 
 impl ObjectWriter {
@@ -65,6 +69,7 @@ impl ObjectWriter {
             chunk_bytes,
             is_chunk_closed: false,
             reached: 0,
+            open: BTreeMap::new(),
         }
     }
 
@@ -115,6 +120,13 @@ impl ObjectWriter {
         if header.count > 0 {
             chunk.max_timestamp = chunk.max_timestamp.max(header.max_timestamp);
         }
+        if header.is_control() {
+            self.open.remove(&header.producer_id);
+        } else if header.is_transactional() {
+            self.open
+                .entry(header.producer_id)
+                .or_insert(header.base_offset);
+        }
         Ok(true)
     }
 
@@ -146,6 +158,14 @@ impl ObjectWriter {
     /// If the batches did not end where the upload does.
     pub fn finish(mut self) -> Result<(Bytes, RemoteSegment), RemoteError> {
         let filler = self.fill_end();
+        // A replica that restarts here ignores them, but a recovered cluster learns that the object ends within a transaction.
+        if !self.open.is_empty()
+            && let Some(mut checkpoint) = Checkpoint::decode(self.index.checkpoint.clone())
+        {
+            checkpoint.transactions =
+                Transactions::restore(true, self.open.into_iter(), Vec::new(), Vec::new());
+            self.index.checkpoint = checkpoint.to_bytes();
+        }
         let incomplete = || {
             RemoteError::new(
                 Cause::Local,

@@ -39,8 +39,8 @@ pub(super) struct Restart {
     compared_end: Offset,
     /// A leader that lacked some of them has uploaded others in their place.
     has_diverged: bool,
-    /// The inherited object that this leader continues is of a log with transactions, or that is unknown.
-    inherits_transactions: bool,
+    /// The inherited object that this leader continues ends within a transaction, or that is unknown.
+    ends_in_transaction: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -51,7 +51,7 @@ enum Phase {
     Comparing(Offset),
     /// The object that ends at this offset is being read, because the log has some of its records.
     Verifying(Offset),
-    /// The checkpoint to restart with is being read. An inherited one only shows whether there were transactions.
+    /// The checkpoint to restart with is being read. An inherited one only shows whether a transaction was open.
     Reading { is_inherited: bool },
     /// The next attempt waits for the timer.
     Failed,
@@ -113,9 +113,7 @@ impl Partition {
             // Objects may end within a transaction, and compaction may have removed values for later ones that were not uploaded.
             let is_compacted = self.settings.compaction.is_some();
             let may_be_inconsistent = self.continues_inherited(turn, start)
-                && (is_compacted
-                    || log.transactions.are_any()
-                    || progress.is_some_and(|it| it.inherits_transactions));
+                && (is_compacted || progress.is_some_and(|it| it.ends_in_transaction));
             let is_rolled_back = may_be_inconsistent
                 || turn.can_quarantine() && self.is_rolled_back_leader(turn, log);
             let has_old_values = is_rolled_back && is_compacted && log.start() < log.end();
@@ -281,7 +279,7 @@ impl Tiering {
     ) {
         let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
-        let is_inherited = (start.or(partition.remote_end()))
+        let is_inherited = (start.or_else(|| partition.remote_end()))
             .is_some_and(|start| partition.continues_inherited(turn, start));
         let verifies = turn.can_quarantine();
         mutant!(DroppedObjectsUnchecked => verifies = false);
@@ -389,11 +387,11 @@ impl Tiering {
         }
         let is_inherited =
             tier.is_some_and(|tier| tier.restart.phase == Phase::Reading { is_inherited: true });
-        let mut inherits_transactions = false;
+        let mut ends_in_transaction = false;
         let checkpoint = match result {
             Ok(RemoteDone::Checkpoint(bytes)) if is_inherited => {
-                inherits_transactions =
-                    Checkpoint::decode(bytes).is_some_and(|it| it.transactions.are_any());
+                ends_in_transaction = Checkpoint::decode(bytes)
+                    .is_some_and(|it| it.transactions.open().next().is_some());
                 Some(recovery::beginning_at(start))
             }
             Ok(RemoteDone::Checkpoint(bytes))
@@ -404,14 +402,14 @@ impl Tiering {
             }
             failed => {
                 let error = failed.err().unwrap_or_else(unexpected);
-                inherits_transactions = is_inherited;
+                ends_in_transaction = is_inherited;
                 // A follower waits, because it may only have the wrong store, and the next upload replaces a lost object. An elected
                 // leader goes on, and its producers then count as unknown, as after retention.
                 let is_follower = table.get(id).and_then(Partition::following).is_some();
                 let is_lost =
                     matches!(error.cause, Cause::Missing | Cause::Corrupt) && !is_follower;
                 self.on_remote_failure(turn, table, "read", Some(id), error);
-                // A recovered partition does not wait for the store only to find out whether it has had transactions.
+                // A recovered partition does not wait for the store only to find out whether a transaction was open.
                 (is_lost || is_inherited).then(|| recovery::beginning_at(start))
             }
         };
@@ -426,7 +424,7 @@ impl Tiering {
             tier.restart.phase = Phase::Failed;
             return false;
         };
-        tier.restart.inherits_transactions = inherits_transactions;
+        tier.restart.ends_in_transaction = ends_in_transaction;
         table.partition_mut(id).restart(turn, start, checkpoint);
         true
     }

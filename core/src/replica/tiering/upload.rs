@@ -132,7 +132,7 @@ impl Partition {
                     start_offset,
                 })
                 .collect(),
-            checkpoint: Checkpoint::for_object(log, end).to_bytes(),
+            checkpoint: Checkpoint::continuing(log, end).to_bytes(),
             topic: self.topic.clone(),
             partition_count: topic.partitions.len() as i32,
             configs: topic
