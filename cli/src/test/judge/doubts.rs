@@ -203,10 +203,16 @@ impl Judge<'_> {
     /// Describes an ID that was sent with different values, if no input shows that IDs are unique.
     pub(super) fn doubtful_id(&self, output: &[Topic]) -> Option<String> {
         let history = &self.gateway.state().history;
-        output.iter().filter(|_| self.is_self_reported()).find_map(|(topic, _)| {
-let id = quoted(history.with_several_values(topic, |_, _| true).first()?);
-Some(format!("{id} was sent to {topic} with different values: if those are different records, choose a unique field with --match"))
-})
+        output
+            .iter()
+            .filter(|_| self.is_self_reported())
+            .find_map(|(topic, _)| {
+                let id = quoted(history.with_several_values(topic, |_, _| true).first()?);
+                let advice = "if those are different records, choose a unique field with --match";
+                Some(format!(
+                    "{id} was sent to {topic} with different values: {advice}"
+                ))
+            })
     }
 
     /// Returns the alternatives that the program itself consumes and in which records have ended, each with a description.
@@ -218,11 +224,25 @@ Some(format!("{id} was sent to {topic} with different values: if those are diffe
                 .get(topic)
                 .is_some_and(|usage| !usage.groups.is_empty())
         });
-        consumed.filter_map(|(topic, _)| {
-let others = output.iter().filter(|(other, _)| other != topic).flat_map(|(other, _)| self.output.ids_of(other));
-let count = self.output.ids_of(topic).difference(&others.collect()).count();
-(count > 0).then(|| (topic.as_str(), format!("{count} records are only in {topic}, which the program also consumes: if they must go on from there, use --topic {topic} instead of --writes")))
-}).collect()
+        consumed
+            .filter_map(|(topic, _)| {
+                let others = output
+                    .iter()
+                    .filter(|(other, _)| other != topic)
+                    .flat_map(|(other, _)| self.output.ids_of(other));
+                let count = self
+                    .output
+                    .ids_of(topic)
+                    .difference(&others.collect())
+                    .count();
+                let found =
+                    format!("{count} records are only in {topic}, which the program also consumes");
+                let advice = format!(
+                    "if they must go on from there, use --topic {topic} instead of --writes"
+                );
+                (count > 0).then(|| (topic.as_str(), format!("{found}: {advice}")))
+            })
+            .collect()
     }
 
     /// Returns the alternatives that share records with an output's first topic, and those records.
