@@ -65,12 +65,17 @@ impl Case<'_> {
         let writes = Vec::from_iter(steps.iter().copied().filter(|step| {
             step.is_write() && !reached.contains(&step.topic) && self.leads_to_output(&step.topic)
         }));
-        if !writes.is_empty() {
-            return self.failed_write(&writes, commit);
-        }
+        let last_send = writes.iter().rfind(|step| step.is_send());
+        let is_redelivered = |stage: &Step, send: &Step| {
+            (steps.iter()).any(|step| {
+                step.is_delivery() && step.topic == stage.topic && step.time > send.time
+            })
+        };
         if let [first, .., last] = stages[..]
             && self.options.join
             && self.options.is_input(&last.topic)
+            // A join cannot repeat a failed write if only one of its two records comes again.
+            && last_send.is_none_or(|send| is_redelivered(last, send) && !is_redelivered(first, send))
             && let Some(early) = commit_of(first)
             && let Some(done) = commit
             && (early.instance != done.instance
@@ -80,13 +85,16 @@ impl Case<'_> {
             return Some(cause(
                 "commit-before-join",
                 format!(
-                    "{} committed {record} from {} before it had joined it with its partner from {}, and never received it again",
+                    "{} committed {record} from {} before it had written its join with the partner from {}, and never received it again",
                     self.actor(early),
                     first.topic,
                     last.topic
                 ),
                 "Keep an unmatched record in a store that outlasts restarts and rebalances, or commit it only after the joined record is acknowledged.",
             ));
+        }
+        if !writes.is_empty() {
+            return self.failed_write(&writes, commit);
         }
         match (stages.last(), commit) {
             (Some(stage), Some(commit)) => Some(self.never_sent(stage, commit)),
