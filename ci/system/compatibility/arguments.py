@@ -39,7 +39,8 @@ def value_facts(subject: str, description: str) -> Iterator[str]:
 def command_facts(cli: Cli, command: str) -> Iterator[str]:
     text = cli.run(f"{command.removeprefix('highwater')} -h")
     yield f"command {command}"
-    usage = text.partition("Usage: ")[2].partition("\n")[0]
+    # What is in brackets is optional.
+    usage = re.sub(r"\[.*?]", "", text.partition("Usage: ")[2].partition("\n")[0])
     yield from (f"required {command}: {flag}" for flag in re.findall(r" (--[\w-]+|<COMMAND>)", usage))
     position = 0
     for section, name, description in entries(text):
