@@ -3,8 +3,6 @@ import pathlib
 import re
 import time
 
-from support.process import memory_mb
-
 SECONDS = 3
 
 
@@ -16,8 +14,10 @@ def wakeups(node):
 
 
 def test_a_new_node_is_small(nodes):
-    # Of its own it had 0.6 MB when this was written; a table of statistics that nobody read once took 26 MB.
-    assert memory_mb(nodes().process.pid, "RssAnon") < 4
+    # Read-only mappings have the binary's relocated constants, which grow with every command, most of all without optimisation.
+    mappings = pathlib.Path(f"/proc/{nodes().process.pid}/smaps").read_text()
+    writable_kb = re.findall(r"^\w+-\w+ rw.*?^Anonymous: +(\d+)", mappings, re.M | re.S)
+    assert 0 < sum(map(int, writable_kb)) < 3 * 1024
 
 
 def test_a_node_sleeps(nodes):
