@@ -48,10 +48,12 @@
         <executions><execution><goals><goal>enforce</goal></goals></execution></executions>
         <configuration>
           <rules>
-            <requireFilesExist>
+            <!-- requireFilesExist rejects a path with ".." in it. -->
+            <requireFilesSize>
+              <maxsize>2000000000</maxsize>
               <files><file>${highwater.directory}/highwater</file></files>
               <message>Run `cargo build --release --bin highwater` first, or set highwater.directory.</message>
-            </requireFilesExist>
+            </requireFilesSize>
           </rules>
         </configuration>
       </plugin>

@@ -41,7 +41,9 @@ def run_java(example: pathlib.Path) -> int:
     for file in ROOT / "java" / "pom.xml", ROOT / "docs" / "junit.md", example / "pom.xml":
         if f"<version>{version}</version>" not in file.read_text():
             raise Failed(f"{file} does not have the version {version}")
-    sh(["mvn", "-B", "-q", "-f", ROOT / "java", f"-Dhighwater.directory={binary.parent}", "install"], quiet=True)
+    # Like the default, this path is not canonical.
+    directory = binary.parent / ".." / binary.parent.name
+    sh(["mvn", "-B", "-q", "-f", ROOT / "java", f"-Dhighwater.directory={directory}", "install"], quiet=True)
     return passed(sh(["mvn", "-B", "test"], {"HIGHWATER_BINARY": ""}, quiet=True, cwd=example), r"Tests run: (\d+),.* in ")
 
 
