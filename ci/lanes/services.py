@@ -32,7 +32,7 @@ REPORT_WITHIN_SECONDS = 120
 # For a service with several stages, topics or frameworks.
 SHAPE_WITHIN_SECONDS = 180
 # `highwater test` should give up by itself long before.
-HANG_SECONDS = 900
+HANG_SECONDS = 600
 CORRECT_SEEDS = 10
 CORRECT = "correct"
 
