@@ -29,6 +29,9 @@ pub(crate) const HELD: &str = "highwater.held";
 /// The extension of such a file once a recovery has left its log out. The log is restored if it is still quarantined, but may be gone.
 const UNRECOVERED: &str = "unrecovered";
 
+/// The extension of such a file while its log is being deleted. It tells an interrupted deletion from a directory that was put back.
+const DELETING: &str = "deleting";
+
 /// Ends of the names of folders that are being removed, and that are set aside.
 const DELETED: &str = "-delete";
 pub(super) const STRAY: &str = "-stray";
@@ -202,8 +205,9 @@ async fn let_go(data: &Path, name: &str, topic_id: Uuid) -> io::Result<()> {
 
 /// Returns true if a topic's directory has segments although this node has released it, as when an operator has restored it from a backup.
 pub(super) async fn is_put_back(data: &Path, name: &str, topic_id: Uuid) -> io::Result<bool> {
-    let directory = data.join(name);
-    Ok(!disk::exists(&held(data, name, topic_id)).await?
+    let (directory, held) = (data.join(name), held(data, name, topic_id));
+    Ok(!disk::exists(&held).await?
+        && !disk::exists(&held.with_extension(DELETING)).await?
         && owner(&directory).await? == Owner::Topic(topic_id)
         && !segment_files(&directory).await?.is_empty())
 }
@@ -306,8 +310,27 @@ pub(super) async fn take_away(
     name: &str,
     topic_id: Uuid,
 ) -> io::Result<Option<PathBuf>> {
+    let held = held(data, name, topic_id);
+    let deleting = held.with_extension(DELETING);
+    match disk::rename(&held, &deleting).await {
+        Ok(()) => _ = disk::sync_dir(&data.join(HELD)).await,
+        Err(error) if error.kind() == ErrorKind::NotFound => {}
+        // A rename can need space, and a deletion must work on a full disk.
+        Err(_) => let_go(data, name, topic_id).await?,
+    }
+    let gone = rename_for_deletion(data, name, topic_id).await?;
+    match disk::remove_file(&deleting).await {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => Ok(gone),
+    }
+}
+
+async fn rename_for_deletion(
+    data: &Path,
+    name: &str,
+    topic_id: Uuid,
+) -> io::Result<Option<PathBuf>> {
     let folder = data.join(name);
-    let_go(data, name, topic_id).await?;
     let owner = owner(&folder).await?;
     let by_name = false;
     mutant!(RemoveByName => by_name = owner != Owner::Nobody);

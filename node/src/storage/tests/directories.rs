@@ -416,3 +416,32 @@ fn a_replayed_deletion_spares_a_directory_that_was_put_back() {
         });
     }
 }
+
+#[cfg(simulated)]
+#[test]
+fn an_interrupted_deletion_does_not_look_like_a_directory_that_was_put_back() {
+    on_disks(4, async |_, data| {
+        Owner::open(data, Arc::default()).await.store().await;
+        let deletion = folders::take_away(data, FOLDER, TOPIC);
+        let held = folders::held(data, FOLDER, TOPIC);
+        let is_released = || fault::content(madsim::plugin::node(), &held).is_err();
+        let mut deletion = Box::pin(deletion);
+        std::future::poll_fn(
+            |cx| match deletion.as_mut().poll(cx).is_ready() || is_released() {
+                true => std::task::Poll::Ready(()),
+                false => std::task::Poll::Pending,
+            },
+        )
+        .await;
+        drop(deletion);
+        assert!(disk::exists(&data.join(FOLDER)).await.unwrap());
+        assert!(!folders::is_put_back(data, FOLDER, TOPIC).await.unwrap());
+        assert!(
+            folders::take_away(data, FOLDER, TOPIC)
+                .await
+                .unwrap()
+                .is_some()
+        );
+        assert!(!holds_logs(data).await.unwrap());
+    });
+}
