@@ -240,10 +240,7 @@ pub(crate) fn cover(kind: Kind) {
 
 /// Returns the node that became leader of the partition last.
 pub(crate) fn latest_leader(partition: &str) -> Option<NodeId> {
-    OBSERVED.with_borrow(|observed| {
-        let (_, (node, _)) = observed.elections.get(partition)?.last_key_value()?;
-        Some(*node)
-    })
+    OBSERVED.with_borrow(|observed| observed.latest_leader(partition))
 }
 
 /// Notes the partitions that a node leads without serving them, because its session has expired.
@@ -358,6 +355,11 @@ pub(crate) async fn next_trigger() -> (NodeId, Kind) {
 }
 
 impl Observed {
+    fn latest_leader(&self, partition: &str) -> Option<NodeId> {
+        let (_, (node, _)) = self.elections.get(partition)?.last_key_value()?;
+        Some(*node)
+    }
+
     /// Checks and counts an event. Returns what to notify if the nemesis waits for this event.
     fn record(&mut self, node: NodeId, event: NodeEvent<'_>) -> Option<Arc<Notify>> {
         if self.ignored.contains(&node) {
@@ -390,6 +392,12 @@ impl Observed {
             }
             NodeEvent::Core(Note::CoordinatorLoads { folder }) => {
                 self.loads.insert(folder.clone(), clock::mono());
+            }
+            // A suspended log stops its coordinator, which confirms every heartbeat until it has loaded again.
+            NodeEvent::Core(Note::LogSuspended { folder, .. })
+                if self.latest_leader(folder) == Some(node) =>
+            {
+                self.loads.remove(folder);
             }
             NodeEvent::Core(Note::LogTruncated { from, to, .. }) => {
                 self.truncations.0 += 1;
@@ -499,6 +507,14 @@ mod tests {
                 book.on_stale_heartbeat("node", 1, loaded_at);
                 assert_eq!(world.violation().is_some(), is_wrong);
             }
+
+            let suspended = Note::LogSuspended {
+                log: highwater_core::LogId(0),
+                folder: "__consumer_offsets-0".to_owned(),
+                lack: highwater_core::Lack::Descriptors,
+            };
+            OBSERVED.with_borrow_mut(|all| all.record(node, NodeEvent::Core(&suspended)));
+            assert!(!since(times[1]), "its coordinator has stopped");
         });
     }
 
