@@ -15,6 +15,8 @@ pub(crate) struct Options {
     pub(crate) reports_trims: bool,
     /// The driver creates markers. Otherwise the node checks neither its store nor its objects, and deletes objects without a delay.
     pub(crate) writes_markers: bool,
+    /// The driver's wall clock advances, so a consumer group can wait for the end of a series of changes.
+    pub(crate) batches_group_changes: bool,
     /// Lowers the internal limits on concurrent reads and on batched work to this number, so that a small test reaches them.
     pub(crate) limit_cap: Option<NonZeroUsize>,
 }
@@ -26,6 +28,7 @@ impl Default for Options {
             apis: APIS,
             reports_trims: true,
             writes_markers: true,
+            batches_group_changes: true,
             limit_cap: None,
         }
     }

@@ -169,6 +169,7 @@ impl Node {
             apis: APIS,
             reports_trims: options.reports_trims,
             writes_markers: options.writes_markers,
+            batches_group_changes: false,
             limit_cap: options.limit_cap,
         };
         Self::for_driver(config, boot, options)

@@ -44,6 +44,8 @@ pub struct World {
 fn config() -> Config {
     let mut config = Config::new(BrokerId(1), "h", 1);
     config.offsets_partitions = 1;
+    // Time stands still here, so a wait for further departures would never end.
+    config.consumer_groups.has_fixed_heartbeat_interval = true;
     config.streams_groups.initial_rebalance_delay_ms = 0;
     config.streams_groups.num_standby_replicas = 1;
     config

@@ -158,6 +158,7 @@ impl Edit<'_> {
         let regexes = self.group.stored.regexes.keys();
         for regex in Vec::from_iter(regexes.filter(|regex| !used.contains(regex)).cloned()) {
             self.group.checked.regexes.remove(&regex);
+            self.group.checked.topic_changes.remove(&regex);
             self.write(Change::Regex(regex, None));
         }
     }

@@ -6,6 +6,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::batching::Series;
 use super::records::Change;
 use crate::coordinator::Committer;
 use crate::coordinator::assignor::RackSet;
@@ -128,6 +129,10 @@ pub(super) struct Checked {
     /// For each pattern, a hash of the ids of all topics that it was matched against.
     pub(super) regexes: BTreeMap<Str, (MetaIndex, u64)>,
     pub(super) matching: BTreeMap<Str, super::regex::Matching>,
+    /// The departures that the target assignment does not reflect yet.
+    pub(super) departures: Option<Series>,
+    /// For each pattern, the changes of topics that it was not matched against yet, with the latest hash of their ids.
+    pub(super) topic_changes: BTreeMap<Str, (u64, Series)>,
 }
 
 /// The request that a classic member must send within its rebalance timeout.

@@ -2,6 +2,7 @@
 
 use alloc::format;
 
+use super::batching::{QUIET_MS, Series};
 use super::edit::Edit;
 use super::group::{Assignment, ConsumerGroup, MemberState, Partitions, Subscription};
 use super::records::Change;
@@ -83,8 +84,12 @@ impl Groups {
                 .clamp(MIN_INTERVAL_MS / WAITING_SPEEDUP, MIN_INTERVAL_MS);
             let regex = (group.members().get(&heartbeat.member)).and_then(|one| one.regex.as_ref());
             let is_matching = regex.is_some_and(|regex| group.checked.matching.contains_key(regex));
+            let is_batching = group.checked.departures.is_some()
+                || regex.is_some_and(|regex| group.checked.topic_changes.contains_key(regex));
             response.heartbeat_interval_ms = if is_matching && !heartbeat.is_under_min_isr {
                 MATCHING_INTERVAL_MS
+            } else if is_batching && !heartbeat.is_under_min_isr {
+                interval_ms.min(QUIET_MS)
             } else if is_waiting {
                 interval_ms.min(waiting_ms)
             } else {
@@ -162,7 +167,11 @@ impl Heartbeat<'_> {
         {
             edit.resolve_regex(self.context, &regex, self.may_describe)?;
         }
-        edit.update_target(self.context);
+        let expects_departures =
+            (edit.group.checked.departures).is_some_and(|series| series.is_open(edit.wall));
+        if !expects_departures || edit.has_raised_epoch || request.member_epoch == 0 {
+            edit.update_target(self.context);
+        }
         let has_changed = edit.reconcile(id, owned.as_ref());
         // A client reports what it owns when that changes and after any failed request, so a lost assignment is sent again.
         Ok(self.response(edit.group, has_changed || owned.is_some()))
@@ -285,6 +294,10 @@ impl Heartbeat<'_> {
             edit.write(Change::Assignment(id.clone(), Some(assignment)));
         } else {
             edit.remove_member(id);
+            if self.context.batches_changes(&edit.group.name) {
+                let departures = &mut edit.group.checked.departures;
+                *departures = Some(Series::extend(*departures, edit.wall));
+            }
         }
         Ok(ConsumerGroupHeartbeatResponse {
             member_id: Some(id.clone()),

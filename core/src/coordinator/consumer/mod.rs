@@ -5,6 +5,7 @@
 //!
 //! Unlike a classic group, all of this state is in records, and changes only through [`edit::Edit`].
 
+mod batching;
 mod classic_members;
 mod edit;
 mod group;

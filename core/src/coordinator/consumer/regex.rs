@@ -4,6 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use core::ops::Bound;
 
+use super::batching::Series;
 use super::edit::Edit;
 use super::group::Matches;
 use super::records::Change;
@@ -53,21 +54,39 @@ impl Edit<'_> {
         let is_recent =
             before.is_some_and(|one| self.wall.0.saturating_sub(one.resolved_at.0) < interval);
         let checked = &mut self.group.checked;
+        let changes = checked.topic_changes.remove(regex);
         let mut matching = match (
             checked.matching.remove(regex),
             checked.regexes.get_mut(regex).filter(|_| is_recent),
         ) {
             (Some(matching), _) => matching,
             (None, Some((index, _))) if *index == image.index => return Ok(()),
-            (None, Some((index, hash))) if *hash == hash_of_topic_ids(image) => {
-                *index = image.index;
-                return Ok(());
+            (None, last_match) => {
+                let hash = hash_of_topic_ids(image);
+                if let Some((index, matched_hash)) = last_match {
+                    if *matched_hash == hash {
+                        *index = image.index;
+                        return Ok(());
+                    }
+                    let series = match changes {
+                        Some((known, series)) if known == hash => series,
+                        _ => Series::extend(changes.map(|(_, series)| series), self.wall),
+                    };
+                    // A member that joins causes a rebalance in any case.
+                    if context.batches_changes(&self.group.name)
+                        && !self.has_raised_epoch
+                        && series.is_open(self.wall)
+                    {
+                        checked.topic_changes.insert(regex.clone(), (hash, series));
+                        return Ok(());
+                    }
+                }
+                Matching {
+                    began: (image.index, hash),
+                    last: Str::default(),
+                    topics: BTreeSet::new(),
+                }
             }
-            (None, _) => Matching {
-                began: (image.index, hash_of_topic_ids(image)),
-                last: Str::default(),
-                topics: BTreeSet::new(),
-            },
         };
         if !matching.advance(context, regex, may_describe)? {
             checked.matching.insert(regex.clone(), matching);

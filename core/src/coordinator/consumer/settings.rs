@@ -83,6 +83,7 @@ impl ConsumerGroupSettings {
 pub(crate) struct Context<'a> {
     pub(crate) config: &'a Config,
     pub(crate) image: &'a Image,
+    pub(crate) may_batch_changes: bool,
 }
 
 impl<'a> Context<'a> {
@@ -90,6 +91,7 @@ impl<'a> Context<'a> {
         Self {
             config: turn.config,
             image: turn.image,
+            may_batch_changes: turn.options.batches_group_changes,
         }
     }
 
@@ -112,6 +114,11 @@ impl<'a> Context<'a> {
             .get(&(ResourceType::Group, group.clone()));
         self.settings().has_fixed_heartbeat_interval
             || configs.is_some_and(|configs| configs.contains_key(HEARTBEAT_INTERVAL))
+    }
+
+    /// Returns true if the group waits for the end of a [series](super::batching) of changes, which offsets the short default interval.
+    pub(super) fn batches_changes(self, group: &Str) -> bool {
+        self.may_batch_changes && !self.has_fixed_heartbeat_interval(group)
     }
 
     fn group_config(self, group: &Str, key: &str) -> u32 {

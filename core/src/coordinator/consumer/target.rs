@@ -21,6 +21,7 @@ impl Edit<'_> {
     /// stored target, nothing is written and no epoch rises.
     pub(super) fn update_target(&mut self, context: Context<'_>) {
         let (group, image) = (&mut *self.group, context.image);
+        group.checked.departures = None;
         let is_current = group.epoch() == group.target_epoch();
         let checked = group.checked.topics.as_ref().filter(|_| is_current);
         let is_checked = |index| {

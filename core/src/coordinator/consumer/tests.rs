@@ -84,6 +84,7 @@ impl Logged {
         };
         let heartbeat = Heartbeat {
             context: Context {
+                may_batch_changes: false,
                 config: &Config::new(BrokerId(1), "host", 1),
                 image: &image(),
             },

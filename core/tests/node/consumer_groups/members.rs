@@ -34,6 +34,7 @@ fn a_partition_moves_only_after_its_owner_has_revoked_it() {
     assert_eq!(b.send(alone).heartbeat_interval_ms, 500);
     assert_eq!(describe(alone).group_state, "Stable");
     a.leave(alone, -1);
+    alone.pass(Duration::from_millis(100));
     assert_eq!(describe(alone).group_state, "Assigning");
     assert_eq!((b.beat(alone), b.epoch()), (vec![0, 1, 2, 3], 3));
 }
@@ -120,6 +121,7 @@ fn a_lost_response_is_sent_again() {
     let alone = &mut coordinator();
     let (mut a, b) = pair(alone, Member::new("a"));
     b.leave(alone, -1);
+    alone.pass(Duration::from_millis(100));
     assert_eq!(a.send(alone).member_epoch, 3);
     assert_eq!((a.beat(alone), a.epoch()), (vec![0, 1, 2, 3], 3));
 }
@@ -401,4 +403,39 @@ fn a_costly_pattern_is_matched_over_several_heartbeats() {
     });
     assert_eq!(a.beat(alone), []);
     assert!((0..20).any(|_| a.beat(alone).len() == 100));
+}
+
+#[test]
+fn a_departure_is_acted_on_after_a_pause_or_with_the_next_join() {
+    for has_join in [false, true] {
+        let alone = &mut coordinator();
+        let (mut a, b) = pair(alone, Member::new("a"));
+        b.leave(alone, -1);
+        assert_eq!(a.beat(alone), [0, 1]);
+        assert_eq!(a.send(alone).heartbeat_interval_ms, 100);
+        if has_join {
+            assert_eq!(Member::new("c").beat(alone), [2, 3]);
+        } else {
+            alone.pass(Duration::from_millis(100));
+            assert_eq!(a.beat(alone), [0, 1, 2, 3]);
+        }
+        assert_eq!(a.send(alone).heartbeat_interval_ms, 500);
+    }
+}
+
+#[test]
+fn a_series_of_new_topics_causes_one_rebalance() {
+    let alone = &mut coordinator();
+    let mut a = Member::new("a").with(|request| {
+        request.subscribed_topic_names = None;
+        request.subscribed_topic_regex = Some("log-.".into());
+    });
+    a.beat(alone);
+    let epoch = a.epoch();
+    for name in ["log-a", "log-b"] {
+        alone.create_topic(name, 1, 1);
+        assert_eq!(a.beat(alone), []);
+        alone.pass(Duration::from_millis(100));
+    }
+    assert_eq!((a.beat(alone), a.epoch()), (vec![0, 0], epoch + 1));
 }

@@ -78,6 +78,7 @@ fn an_older_epoch_commits_only_what_the_member_has_owned_since() {
         ErrorCode::StaleMemberEpoch
     );
     b.leave(alone, -1);
+    alone.pass(Duration::from_millis(100));
     assert_eq!((a.beat(alone), a.epoch()), (vec![0, 1, 2, 3], 3));
     reload(alone);
     assert_eq!(commit(alone, ("a", 1), (TOPIC, 0)), ErrorCode::None);

@@ -75,6 +75,7 @@ impl Logged {
         config.streams_groups.num_standby_replicas = 1;
         let heartbeat = StreamsHeartbeat {
             context: Context {
+                may_batch_changes: false,
                 config: &config,
                 image: &image(&[("t", TASKS), ("c", TASKS)]),
             },
