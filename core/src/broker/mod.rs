@@ -160,7 +160,7 @@ impl Broker {
             Body::ListTransactions(request) => {
                 turn.reply(
                     id,
-                    handlers::list_transactions(turn, transactions, &request),
+                    handlers::list_transactions(turn, replicas, transactions, &request),
                 );
             }
             Body::DeleteGroups(request) => {
@@ -172,7 +172,10 @@ impl Broker {
                 turn.reply(id, response);
             }
             Body::ListGroups(request) => {
-                turn.reply(id, handlers::list_groups(coordinators, &request));
+                turn.reply(
+                    id,
+                    handlers::list_groups(turn, replicas, coordinators, &request),
+                );
             }
             Body::ApiVersions(request) => {
                 turn.reply(

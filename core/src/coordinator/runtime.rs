@@ -18,7 +18,7 @@ use crate::protocol::Response;
 use crate::records::build::Producer;
 use crate::records::read::StoredRecord;
 use crate::records::{Batch, Header, Marker, build, read};
-use crate::replica::ReplicaTable;
+use crate::replica::{ReplicaTable, State};
 use crate::time::TimerId;
 use crate::turn::{Change, Chunk, Mark, MarkKind, Owner, Parked, Read, Turn};
 use crate::wire::{Str, Uuid};
@@ -131,6 +131,26 @@ impl<M: Machine> Coordinators<M> {
     /// True if all have read their logs.
     pub(crate) fn are_ready(&self) -> bool {
         self.iter().all(Coordinator::has_read)
+    }
+
+    /// Returns true if a listing would be complete: each partition that the metadata has this broker lead has a loaded coordinator.
+    /// A failed log does not count, because it would block all listings until an operator acts, and is reported as offline.
+    pub(crate) fn can_list(&self, turn: &Turn<'_>, replicas: &ReplicaTable) -> bool {
+        let is_covered = |log: LogId| {
+            self.all.contains_key(&log)
+                || matches!(replicas.partition(log).state(), State::Failed(_))
+        };
+        self.are_ready()
+            && turn.image.topics.get(&M::TOPIC).is_none_or(|topic| {
+                let mut led = (0..)
+                    .zip(&topic.partitions)
+                    .filter(|(_, one)| one.leader == Some(turn.me()));
+                led.all(|(number, _)| {
+                    replicas
+                        .local(turn.image, topic.id, number)
+                        .is_ok_and(is_covered)
+                })
+            })
     }
 
     /// This broker answers as the leader of `log`. If that is a partition of the topic, its coordinator is built from it.

@@ -31,6 +31,7 @@ const MAX_WORK: usize = 1 << 28;
 
 pub(crate) fn list_transactions(
     turn: &Turn<'_>,
+    replicas: &ReplicaTable,
     transactions: &Coordinators<Transactions>,
     request: &ListTransactionsRequest,
 ) -> Response {
@@ -40,7 +41,7 @@ pub(crate) fn list_transactions(
         unknown_state_filters: unknown.into_iter().map(Str::detach).collect(),
         ..ListTransactionsResponse::default()
     };
-    if !transactions.are_ready() {
+    if !transactions.can_list(turn, replicas) {
         response.error_code = ErrorCode::CoordinatorLoadInProgress.code();
         return Response::ListTransactions(response);
     }

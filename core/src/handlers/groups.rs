@@ -69,6 +69,11 @@ pub(crate) fn sync_group(
             groups.route_sync(context, asked, request, fx)
         });
     if let Err(code) = decided {
+        // Java consumers treat COORDINATOR_LOAD_IN_PROGRESS as fatal here, so Kafka replaces it too.
+        let code = match code {
+            ErrorCode::CoordinatorLoadInProgress => ErrorCode::RebalanceInProgress,
+            code => code,
+        };
         turn.reply(asked.id, sync_refused(code));
     }
 }
@@ -120,8 +125,13 @@ pub(crate) fn leave_group(
     }
 }
 
-pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsRequest) -> Response {
-    if !coordinators.are_ready() {
+pub(crate) fn list_groups(
+    turn: &Turn<'_>,
+    replicas: &ReplicaTable,
+    coordinators: &Coordinators,
+    request: &ListGroupsRequest,
+) -> Response {
+    if !coordinators.can_list(turn, replicas) {
         // Whoever were told of some would take the others for gone.
         return Response::ListGroups(ListGroupsResponse {
             error_code: ErrorCode::CoordinatorLoadInProgress.code(),

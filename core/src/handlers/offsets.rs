@@ -146,7 +146,9 @@ pub(crate) fn offset_fetch(
     // What is read is told once it is committed.
     let mut logs: BTreeSet<LogId> = BTreeSet::new();
     let mut state = |group: &Str| {
-        let coordinator = coordinators.of(turn, replicas, group)?;
+        let coordinator = coordinators
+            .of(turn, replicas, group)
+            .map_err(ErrorCode::for_offset_fetch)?;
         logs.insert(coordinator.log);
         Ok(&coordinator.state)
     };

@@ -174,8 +174,19 @@ impl Refuse for ShareGroupHeartbeatResponse {
     }
 }
 
+impl ErrorCode {
+    /// Replaces COORDINATOR_NOT_AVAILABLE, which older Java consumers treat as fatal in an OffsetFetch response.
+    pub(crate) fn for_offset_fetch(self) -> Self {
+        match self {
+            Self::CoordinatorNotAvailable => Self::NotCoordinator,
+            code => code,
+        }
+    }
+}
+
 impl Refuse for OffsetFetchResponse {
     fn refuse(&mut self, code: ErrorCode) {
+        let code = code.for_offset_fetch();
         self.error_code = code.code();
         for group in &mut self.groups {
             group.error_code = code.code();

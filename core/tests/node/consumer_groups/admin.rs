@@ -101,3 +101,23 @@ fn group_configs_override_the_brokers_timeouts_within_its_bounds() {
     wait(alone, 1);
     assert_eq!(describe(alone).members.len(), 0);
 }
+
+#[test]
+fn a_listing_fails_while_a_coordinator_is_suspended() {
+    use highwater_core::live::Event;
+    use highwater_core::{Lack, LogEvent};
+
+    let alone = &mut coordinator();
+    Member::new("a").beat(alone);
+    let log = (alone.node.partitions())
+        .find(|one| &*one.topic == "__consumer_offsets")
+        .unwrap()
+        .id;
+    alone.lack = Some(Lack::Room);
+    alone.take(Event::Log(log, LogEvent::Unwritten(Lack::Room)));
+    let listed = call!(alone, ListGroups, 4, Default::default());
+    assert_eq!(
+        code(listed.error_code),
+        ErrorCode::CoordinatorLoadInProgress
+    );
+}
