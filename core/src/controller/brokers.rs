@@ -64,6 +64,7 @@ impl Controller {
         let mut record = registered(request, level == 0 || level >= ELR_METADATA_VERSION);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
+        self.heard.remove(&id);
         self.hear(turn, id, -1);
         self.step_downs.remove(&id);
         self.log_ends.remove(&id);

@@ -323,7 +323,7 @@ fn changes_after_crash(
             let is_unverified = |id: BrokerId| {
                 let may_have_lost_records = crashed.contains(&id)
                     && image.metadata_version() >= RECOVERY_METADATA_VERSION
-                    && image.complete_outside_isr(key).next().is_some();
+                    && !image.compared_after_crash(key).is_empty();
                 mutant!(LastMemberUncompared => may_have_lost_records = false);
                 image.unverified_member(key) == Some(id) || may_have_lost_records
             };

@@ -1,8 +1,10 @@
-//! Elects a leader after the last ISR member has crashed, while other replicas should have every committed record too (KIP-966).
+//! Elects a leader after the last ISR member has crashed, while other replicas may have records that it has lost (KIP-966).
 //!
 //! The member may have lost its tail, or be a restored snapshot, and neither it nor the controller can tell. So the controller compares its
 //! log with theirs. A replica whose broker is down gets one session timeout to return. Waiting longer would leave the partition offline
 //! after an ordinary crash, in which the member has lost nothing.
+//!
+//! With `min.insync.replicas=1` the member may have committed records alone, so another replica leads only if its log extends the member's.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -21,7 +23,7 @@ impl Controller {
     pub(super) fn await_last_known(&self, turn: &mut Turn<'_>, members: &[BrokerId]) {
         let image = self.planned(turn.image);
         let waiting = (image.unverified_members()).filter(|(_, member)| members.contains(member));
-        let others = waiting.flat_map(|(key, _)| image.complete_outside_isr(key));
+        let others = waiting.flat_map(|(key, _)| image.compared_after_crash(key));
         for id in BTreeSet::from_iter(others.filter(|id| !image.is_alive(*id))) {
             arm_session(turn, id);
         }
@@ -30,39 +32,75 @@ impl Controller {
     /// Returns the elections for which every log is reported, or no longer awaited.
     pub(super) fn elect_after_crash(&self, turn: &Turn<'_>) -> Vec<Record> {
         let elect = |(key, member): (Key, BrokerId)| {
-            let leader = self.most_complete(turn, key, member)?;
-            let isr = (leader != member).then(|| Vec::from([leader]));
-            Some(change(key.0, key.1, isr, Some(Some(leader))))
+            let isr = self.next_isr(turn, key, member)?;
+            let leader = isr[0];
+            Some(change(
+                key.0,
+                key.1,
+                (leader != member).then_some(isr),
+                Some(Some(leader)),
+            ))
         };
         let waiting = self.planned(turn.image).unverified_members();
         waiting.filter_map(elect).collect()
     }
 
-    /// Returns `member`, unless another replica has a later log. Returns `None` while a report is awaited.
-    fn most_complete(&self, turn: &Turn<'_>, key: Key, member: BrokerId) -> Option<BrokerId> {
+    /// Returns the ISR, leader first. That is `member` alone, unless another replica has a later log. Returns `None` while a report is
+    /// awaited.
+    fn next_isr(&self, turn: &Turn<'_>, key: Key, member: BrokerId) -> Option<Vec<BrokerId>> {
         let image = self.planned(turn.image);
-        let candidates = self.candidates(image, key, image.partition(key.0, key.1)?);
+        let partition = image.partition(key.0, key.1)?;
+        let candidates = self.candidates(image, key, partition);
         let state = |id| candidates.iter().find(|one| one.0 == id).map(|one| one.1);
-        let mut best = match state(member)? {
-            Candidate::Open(end) => (member, end),
+        let own = match state(member)? {
+            Candidate::Open(end) => end,
             // An eligible replica takes over from a failed leader, and clients get the log's error meanwhile.
-            Candidate::Failed => return Some(member),
+            Candidate::Failed => return Some([member].into()),
             Candidate::Down | Candidate::Unreported => return None,
         };
-        for id in image.complete_outside_isr(key) {
+        let are_complete = image.complete_outside_isr(key).next().is_some();
+        let mut best = (member, own);
+        for id in image.compared_after_crash(key) {
             match state(id)? {
-                Candidate::Unreported => return None,
+                Candidate::Unreported if are_complete || self.is_recent_process(turn, member) => {
+                    return None;
+                }
                 Candidate::Down if turn.timers.is_armed(&TimerId::BrokerSession(id)) => {
                     return None;
                 }
+                // Electing this replica would hide the loss of what the member has committed alone. As a follower it keeps its log,
+                // and fails the health check.
                 Candidate::Open(end)
-                    if end.compare(best.1).is_gt() && !self.is_corrupt(id, key) =>
+                    if !are_complete && end.proves_rollback_of(own, partition.unclean_epoch) =>
+                {
+                    return Some([member].into());
+                }
+                Candidate::Open(end)
+                    if end.compare(best.1).is_gt()
+                        && !self.is_corrupt(id, key)
+                        && (are_complete || end.extends(own, partition.unclean_epoch)) =>
                 {
                     best = (id, end)
                 }
                 _ => {}
             }
         }
-        Some(best.0)
+        // After an ordinary crash the member has every committed record, and can take over again.
+        let stays = !are_complete && best.0 != member;
+        Some(
+            [best.0]
+                .into_iter()
+                .chain(stays.then_some(member))
+                .collect(),
+        )
+    }
+
+    /// Returns true for two session timeouts after this controller has first heard from a broker's process. That limits the wait for a
+    /// replica that is out of sync, and whose log does not open.
+    fn is_recent_process(&self, turn: &Turn<'_>, id: BrokerId) -> bool {
+        let limit = 2 * i64::from(turn.config.broker_session_timeout_ms);
+        (self.heard.get(&id)).is_some_and(|heard| {
+            (0..limit).contains(&turn.now.wall.0.saturating_sub(heard.since.0))
+        })
     }
 }

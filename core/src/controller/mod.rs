@@ -77,11 +77,13 @@ pub(crate) struct Controller {
     planned: Option<Arc<Image>>,
 }
 
-/// What a broker said of itself last. Equality and hash do not see it: nothing is decided by it.
+/// What a broker said of itself last. Equality and hash do not see it: only a timeout depends on it, and time stands still in the models.
 #[derive(Clone, Copy, Debug)]
 struct Heard {
     offset: i64,
     wall: Wall,
+    /// When its process was first heard from.
+    since: Wall,
 }
 
 impl PartialEq for Heard {
@@ -125,7 +127,15 @@ impl Controller {
     fn hear(&mut self, turn: &Turn<'_>, id: BrokerId, offset: i64) {
         let wall = turn.now.wall;
         self.silent.remove(&id);
-        self.heard.insert(id, Heard { offset, wall });
+        let since = self.heard.get(&id).map_or(wall, |heard| heard.since);
+        self.heard.insert(
+            id,
+            Heard {
+                offset,
+                wall,
+                since,
+            },
+        );
     }
 
     /// How much of the metadata a broker had when it was last heard of, and when that was, in milliseconds.

@@ -39,9 +39,28 @@ pub(super) struct LogEnd {
     offset: Offset,
     /// Is 0 below feature level 4.
     high_watermark: Offset,
+    start: Offset,
+    /// All of it is as durable as the flush policy demands. Is false below feature level 4.
+    is_stored: bool,
 }
 
 impl LogEnd {
+    /// Returns true if this log has all records and deletions of `other`, and more records that no unclean election has discarded.
+    pub(super) fn extends(self, other: Self, unclean_epoch: Epoch) -> bool {
+        let has_prefix = self.last_epoch == other.last_epoch
+            || self.last_epoch > other.last_epoch && self.high_watermark >= other.offset;
+        has_prefix
+            && self.is_stored
+            && self.offset > other.offset
+            && self.start >= other.start
+            && self.last_epoch >= unclean_epoch
+    }
+
+    /// Returns true if `other` lacks records that this log knows to be committed.
+    pub(super) fn proves_rollback_of(self, other: Self, unclean_epoch: Epoch) -> bool {
+        self.high_watermark > other.offset && self.last_epoch >= unclean_epoch
+    }
+
     /// Compares by epoch first, because a later leader had all that was committed before it.
     pub(super) fn compare(self, other: Self) -> Ordering {
         let has_epochs = self.last_epoch >= 0 && other.last_epoch >= 0;
@@ -70,6 +89,8 @@ impl Controller {
                 last_epoch: log.last_epoch,
                 offset: log.end_offset,
                 high_watermark: log.high_watermark,
+                start: log.start_offset,
+                is_stored: log.is_stored,
             };
             ((log.topic_id, log.partition), end)
         };
@@ -334,6 +355,8 @@ mod tests {
                 last_epoch,
                 offset,
                 high_watermark,
+                start: 0,
+                is_stored: true,
             })
         };
         for (case, min_end, other, expected) in [

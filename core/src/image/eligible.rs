@@ -10,7 +10,9 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::state::Image;
-use crate::command::{ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION};
+use crate::command::{
+    ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION,
+};
 use crate::config::NodeConfig;
 use crate::ids::BrokerId;
 use crate::mutant;
@@ -64,6 +66,21 @@ impl Image {
         let isr = self.partition(key.0, key.1).map_or(&[][..], |one| &one.isr);
         let all = (self.eligible_leaders(key.0, key.1).iter()).chain(self.last_known_elr(key));
         all.copied().filter(move |id| !isr.contains(id))
+    }
+
+    /// Returns the replicas whose logs are compared with that of a last ISR member that has crashed: the complete ones, or from feature
+    /// level 4 on all others if none is complete.
+    pub(crate) fn compared_after_crash(&self, key: Key) -> Vec<BrokerId> {
+        let mut ids = Vec::from_iter(self.complete_outside_isr(key));
+        if ids.is_empty()
+            && self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+            && let Some(partition) = self.partition(key.0, key.1)
+        {
+            let is_other =
+                |id: &&BrokerId| !partition.isr.contains(id) && !self.is_adding(key.0, key.1, **id);
+            ids.extend(partition.replicas.iter().filter(is_other));
+        }
+        ids
     }
 
     /// Returns a partition's last ISR member, if it has crashed and must not lead before its log is compared with others.
@@ -198,9 +215,18 @@ impl Image {
                 .is_some_and(|partition| partition.leader.is_none() && partition.isr == [broker])
         };
         let known = (self.eligible.replicas.keys()).chain(self.eligible.last_known.keys());
+        let topics = (self.topics.values())
+            .filter(|_| self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION);
+        let leaderless = topics.flat_map(|topic| {
+            let partitions = (0..).zip(&topic.partitions);
+            partitions
+                .filter(|(_, one)| one.leader.is_none())
+                .map(|(number, _)| (topic.id, number))
+        });
         let keys = Vec::from_iter(
             known
                 .copied()
+                .chain(leaderless)
                 .filter(is_last_member)
                 .chain(self.eligible_for(broker)),
         );

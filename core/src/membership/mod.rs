@@ -145,6 +145,8 @@ fn leaderless_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<LeaderlessLog> {
             last_epoch: log.last_epoch().unwrap_or(-1),
             end_offset: log.end(),
             high_watermark: partition.hw().min(log.end()),
+            start_offset: partition.stored_start(),
+            is_stored: partition.stored() >= log.end(),
             ..LeaderlessLog::default()
         })
     };

@@ -87,6 +87,8 @@ fn a_heartbeat_survives_the_struct_of_0_3_0() {
         }]),
         leaderless_logs: Vec::from([LeaderlessLog {
             high_watermark: 0,
+            start_offset: 0,
+            is_stored: false,
             topic_id: B,
             partition: 3,
             leader_epoch: 4,

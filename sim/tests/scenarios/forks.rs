@@ -410,3 +410,27 @@ fn empty_disks_found_no_cluster_if_that_is_forbidden() {
         });
     }
 }
+
+#[test]
+fn a_snapshot_of_any_broker_loses_nothing_after_all_were_fenced_in_turn() {
+    for victim in [2, 3] {
+        let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
+            .set("min.insync.replicas", "1")
+            .configure(|settings| separate_roles(settings, 1));
+        simulation.run(async move |cluster| {
+            move_to(&cluster, &[2, 3]).await;
+            let mut producer =
+                KafkaProducer::new(&Config::new(&cluster.bootstrap_servers())).unwrap();
+            producer.send("t", "key", "shared").await.unwrap();
+            let backup = fault::copy_disk(cluster.machine(victim));
+            producer.send("t", "key", "last").await.unwrap();
+            stop(&cluster, &[2, 3]).await;
+            sleep(10 * SECOND).await;
+            restore(&cluster, &[victim], &[backup]);
+            sleep(SECOND).await;
+            cluster.restart(5 - victim);
+            sleep(5 * SECOND).await;
+            assert_eq!(cluster.records("t").await.len(), 2);
+        });
+    }
+}

@@ -93,6 +93,7 @@ fn restart(alone: &mut Alone, id: i32, incarnation: u8, earlier: &[u8], is_clean
 fn an_old_copy_of_the_last_isr_members_directory_does_not_lead() {
     let mut alone = offline();
     restart(&mut alone, 2, 8, &[7], false);
+    (2..=4).for_each(|broker| report(&mut alone, broker, (0, 5)));
     assert_eq!(state(&alone).2, 2);
     restart(&mut alone, 2, 9, &[7], false);
     assert_eq!(state(&alone).2, -1, "the copy is from before process 8");
@@ -111,5 +112,69 @@ fn a_clean_restart_keeps_a_replica_eligible() {
         assert_eq!(Image::decode(image.encode().unwrap()).unwrap(), *image);
         let eligible = image.eligible_leaders(image.topics["both"].id, 0);
         assert_eq!(eligible.contains(&BrokerId(3)), is_clean);
+    }
+}
+
+/// Reports a log's last epoch, start, high watermark and end, and whether it is fsynced.
+fn report_fully(
+    alone: &mut Alone,
+    broker: i32,
+    (last_epoch, start_offset, high_watermark, end_offset, is_stored): (
+        i32,
+        Offset,
+        Offset,
+        Offset,
+        bool,
+    ),
+) {
+    let log = wire::live::broker_heartbeat_request::LeaderlessLog {
+        topic_id: alone.node.image().topics["both"].id,
+        partition: 0,
+        leader_epoch: image(alone, 0).leader_epoch,
+        last_epoch,
+        start_offset,
+        high_watermark,
+        end_offset,
+        is_stored,
+    };
+    heartbeat_of(alone, BrokerId(broker), |request| {
+        request.leaderless_logs = vec![log]
+    });
+}
+
+#[test]
+fn a_member_that_could_commit_alone_yields_only_to_a_log_that_extends_its_own() {
+    for (case, other, isr) in [
+        ("equal", (1, 2, 5, 7, true), &[2][..]),
+        ("longer", (1, 2, 5, 9, true), &[3, 2]),
+        ("continued in a later epoch", (2, 2, 7, 9, true), &[3, 2]),
+        ("may have diverged", (2, 2, 6, 9, true), &[2]),
+        ("an earlier epoch", (0, 2, 5, 9, true), &[2]),
+        ("lacks a deletion", (1, 0, 5, 9, true), &[2]),
+        ("not fsynced", (1, 2, 5, 9, false), &[2]),
+        ("reports the rollback itself", (1, 2, 8, 9, true), &[2]),
+    ] {
+        let mut alone = offline();
+        restart(&mut alone, 2, 8, &[7], false);
+        report_fully(&mut alone, 2, (1, 2, 5, 7, true));
+        report(&mut alone, 4, (0, 3));
+        assert_eq!(state(&alone).2, -1);
+        report_fully(&mut alone, 3, other);
+        assert_eq!(
+            state(&alone),
+            (vec![2, 3, 4], isr.to_vec(), isr[0]),
+            "{case}"
+        );
+    }
+}
+
+#[test]
+fn a_replica_that_is_out_of_sync_and_never_reports_delays_an_election_only_briefly() {
+    let (mut alone, (_, session, _)) = (offline(), controller());
+    restart(&mut alone, 2, 8, &[7], false);
+    for leader in [-1, 2] {
+        alone.pass(session);
+        report(&mut alone, 2, (0, 7));
+        assert_eq!(state(&alone).2, leader);
     }
 }

@@ -226,6 +226,10 @@ pub struct LeaderlessLog {
     pub end_offset: i64,
     /// Versions 0+, tag 0.
     pub high_watermark: i64,
+    /// Versions 0+, tag 1.
+    pub start_offset: i64,
+    /// Versions 0+, tag 2.
+    pub is_stored: bool,
 }
 
 impl Part for LeaderlessLog {
@@ -239,11 +243,15 @@ impl Part for LeaderlessLog {
             last_epoch: r.i32()?,
             end_offset: r.i64()?,
             high_watermark: 0,
+            start_offset: 0,
+            is_stored: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 0 => it.high_watermark = r.i64()?,
+                1 => it.start_offset = r.i64()?,
+                2 => it.is_stored = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -260,6 +268,16 @@ impl Part for LeaderlessLog {
         if self.high_watermark != 0 {
             let tag = w.open_tag(&tags, 0);
             w.i64(self.high_watermark);
+            w.close_tag(tag)?;
+        }
+        if self.start_offset != 0 {
+            let tag = w.open_tag(&tags, 1);
+            w.i64(self.start_offset);
+            w.close_tag(tag)?;
+        }
+        if self.is_stored {
+            let tag = w.open_tag(&tags, 2);
+            w.bool(self.is_stored);
             w.close_tag(tag)?;
         }
         Ok(())
