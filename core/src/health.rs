@@ -9,7 +9,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use crate::config::{FlushPolicy, NodeConfig};
-use crate::coordinator::{Coordinators, Transactions};
+use crate::coordinator::{Coordinators, Transaction, Transactions};
 use crate::event::QuarantinedLog;
 use crate::image::{Image, PartitionImage, Topic, usable_brokers};
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
@@ -70,6 +70,10 @@ pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 /// The markers of the latest commits, as `TOPIC:PARTITION:PRODUCER_ID:EPOCH`.
 #[doc(hidden)]
 pub const LAST_COMMITS: &str = "highwater.status.last.commits";
+
+/// The positions of those markers, as `TOPIC_ID:PARTITION:OFFSET:LEADER_EPOCH:PRODUCER_ID`.
+#[doc(hidden)]
+pub const COMMIT_MARKERS: &str = "highwater.status.commit.markers";
 
 /// The offsets that open transactions would commit, as `TOPIC:PARTITION:OFFSET:GROUP`. A comma in a group's name is a question mark.
 #[doc(hidden)]
@@ -183,6 +187,7 @@ pub(crate) fn report(
             entries
         }
         LAST_COMMITS => last_commits(transactions),
+        COMMIT_MARKERS => commit_markers(transactions),
         PENDING_OFFSETS => pending_offsets(groups),
         VERSION => [env!("CARGO_PKG_VERSION").into()].into(),
         TOPIC_COUNT => [image.topics.len().to_string()].into(),
@@ -206,19 +211,29 @@ pub(crate) fn report(
     Some(entries.join(",").into())
 }
 
+fn latest_first(transactions: &Coordinators<Transactions>) -> impl Iterator<Item = &Transaction> {
+    let mut all = Vec::from_iter(transactions.ready().flat_map(|one| one.state.all.values()));
+    all.sort_unstable_by_key(|one| core::cmp::Reverse(one.updated));
+    all.into_iter().map(|one| &**one)
+}
+
 fn last_commits(transactions: &Coordinators<Transactions>) -> Vec<String> {
-    let all = transactions.ready().flat_map(|one| one.state.all.values());
-    let mut commits =
-        Vec::from_iter(all.filter_map(|one| Some((one.updated.0, one.last_commit()?))));
-    commits.sort_unstable_by_key(|(updated, _)| core::cmp::Reverse(*updated));
-    fitting(
-        commits
-            .iter()
-            .flat_map(|(_, (producer, epoch, partitions))| {
-                (partitions.iter())
-                    .map(move |(topic, number)| format!("{topic}:{number}:{producer}:{epoch}"))
-            }),
-    )
+    let commits = latest_first(transactions).filter_map(Transaction::last_commit);
+    fitting(commits.flat_map(|(producer, epoch, partitions)| {
+        (partitions.iter())
+            .map(move |(topic, number)| format!("{topic}:{number}:{producer}:{epoch}"))
+    }))
+}
+
+fn commit_markers(transactions: &Coordinators<Transactions>) -> Vec<String> {
+    fitting(latest_first(transactions).flat_map(|one| {
+        one.commit_markers().iter().map(|at| {
+            format!(
+                "{}:{}:{}:{}:{}",
+                at.topic_id, at.partition, at.offset, at.leader_epoch, one.producer
+            )
+        })
+    }))
 }
 
 fn pending_offsets(groups: &Coordinators) -> Vec<String> {

@@ -10,9 +10,9 @@ use std::time::Duration;
 use highwater_client::{Client, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::health::{
-    CORRUPT_REPLICAS, FAILED_REPLICAS, FOREIGN_NODES, LAST_COMMITS, LOST_OBJECTS, LOST_REPLICAS,
-    OTHER_HISTORIES, PENDING_OFFSETS, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS,
-    UNREADABLE_OBJECTS, UNRECOVERED, UNRECOVERED_OBJECTS, WENT_BACK,
+    CORRUPT_REPLICAS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
+    PENDING_OFFSETS, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, UNREADABLE_OBJECTS, UNRECOVERED,
+    UNRECOVERED_OBJECTS, WENT_BACK,
 };
 use highwater_core::wire::generated::ApiVersionsRequest;
 
@@ -248,13 +248,8 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
     .await;
     unrecovered.extend(directories);
     let unrecovered_objects = seen.reports.listed(UNRECOVERED_OBJECTS);
-    let transactions = transactions::audit::find(
-        client,
-        &seen.live,
-        &seen.topics,
-        &seen.reports.listed(LAST_COMMITS),
-    )
-    .await;
+    let transactions =
+        transactions::audit::find(client, &seen.live, &seen.topics, &seen.reports).await;
     let incomplete = problems(&[
         ("broker reports", seen.reports.is_incomplete),
         ("groups", !has_all_groups),

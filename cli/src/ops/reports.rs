@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Whom};
 use highwater_core::health::{
-    CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, FOREIGN_NODES, LAST_COMMITS, LOST_OBJECTS,
-    LOST_REPLICAS, OTHER_HISTORIES, PENDING_OFFSETS, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS,
-    STORE, UNREADABLE_OBJECTS, UNRECOVERED, UNRECOVERED_OBJECTS, WENT_BACK,
+    COMMIT_MARKERS, CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, FOREIGN_NODES, LAST_COMMITS,
+    LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES, PENDING_OFFSETS, QUARANTINED_REPLICAS,
+    SHORT_INTERNAL_TOPICS, STORE, UNREADABLE_OBJECTS, UNRECOVERED, UNRECOVERED_OBJECTS, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -33,6 +33,7 @@ impl Reports {
                 FAILED_REPLICAS,
                 FOREIGN_NODES,
                 LAST_COMMITS,
+                COMMIT_MARKERS,
                 PENDING_OFFSETS,
                 LOST_OBJECTS,
                 LOST_REPLICAS,

@@ -111,3 +111,21 @@ fn a_partition_that_lacks_the_last_commit_fails_health_until_its_producer_is_fen
     node.ok("transactions fence app");
     wait_for_health(&node, HEALTHY);
 }
+
+#[test]
+fn a_lost_commit_fails_health_although_no_epoch_shows_it_and_the_log_has_grown_back() {
+    let node = Node::start("lost-first-commit");
+    node.pipe("produce t", "plain\n");
+    let node = while_stopped(node, "cp -a data backup");
+    node.pipe("produce t --transactional-id app", "lost\n");
+    node.wait_for("transactions list --state completecommit", "app");
+    wait_for_health(&node, HEALTHY);
+    let node = while_stopped(
+        node,
+        "for it in t-0 highwater.held; do rm -r data/$it; mv backup/$it data; done",
+    );
+    node.pipe("produce t", "1\n2\n3\n");
+    wait_for_health(&node, r#""rolled_back_producers":["app"]"#);
+    node.ok("transactions fence app");
+    wait_for_health(&node, HEALTHY);
+}

@@ -10,6 +10,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::fetch::check_epoch;
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::coordinator::{BUMPED, Coordinators, Groups, reply_committed};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId};
@@ -61,6 +62,9 @@ pub(crate) fn write_txn_markers(
         Origin::Broker => fences.admit(turn.image, request),
         Origin::Client => Ok(()),
     };
+    // The coordinator stores them as evidence against a rollback.
+    let reports_positions = asked.client.origin == Origin::Broker
+        && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION;
     let mut logs = BTreeSet::new();
     let mut response = WriteTxnMarkersResponse::default();
     for marker in &request.markers {
@@ -76,14 +80,27 @@ pub(crate) fn write_txn_markers(
             let upto = replicas.appender(log).append_marker(turn, producer, end)?;
             groups.on_marker(log, marker.producer_id, end, upto);
             logs.insert(log);
-            Ok::<(), ErrorCode>(())
+            let (partition, mut result) = (
+                replicas.partition(log),
+                WritableTxnMarkerPartitionResult::default(),
+            );
+            if let Some((leader, _)) = partition
+                .leading()
+                .filter(|_| reports_positions && end.committed)
+            {
+                (result.topic_id, result.marker_offset, result.leader_epoch) =
+                    (partition.topic_id, upto - 1, leader.epoch);
+            }
+            Ok::<_, ErrorCode>(result)
         };
         let topics = marker.topics.iter().map(|topic| {
             let rows = topic.partition_indexes.iter().enumerate();
             let rows = rows.map(|(row, &partition_index)| WritableTxnMarkerPartitionResult {
                 partition_index,
-                error_code: write(topic, row).err().unwrap_or(ErrorCode::None).code(),
-                ..WritableTxnMarkerPartitionResult::default()
+                ..write(topic, row).unwrap_or_else(|code| WritableTxnMarkerPartitionResult {
+                    error_code: code.code(),
+                    ..WritableTxnMarkerPartitionResult::default()
+                })
             });
             WritableTxnMarkerTopicResult {
                 name: topic.name.detach(),

@@ -12,6 +12,7 @@ use super::block::{decode_progress, encode_progress};
 use super::group::Group;
 use super::partition::{Phase, RETRY_MS, SharePartition};
 use super::{Context, Deliveries};
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::names::{OFFSETS_TOPIC, partition_of};
@@ -40,6 +41,8 @@ pub(super) struct StateWriter {
     last_sent: u64,
     /// The last request has left out partitions, so its commit does not cover its ticket.
     is_partial: bool,
+    /// The request in flight loads a partition, even if that was dropped since.
+    has_load: bool,
     /// The number of the last request that has committed.
     pub(super) committed: u64,
     pub(super) is_backing_off: bool,
@@ -108,7 +111,9 @@ impl Group {
             let Some(partition) = self.partitions.get_mut(&log) else {
                 continue;
             };
-            let row = state_row(partition, writer.last_sent as i64);
+            let mut row = state_row(partition, writer.last_sent as i64);
+            row.lost_loads = cx.turn.calls.lost_share_loads;
+            writer.has_load |= partition.phase == Phase::Loading;
             bytes += row
                 .blocks
                 .iter()
@@ -146,6 +151,12 @@ impl Group {
         cx: &mut Context<'_, '_>,
         response: Option<Response>,
     ) {
+        if core::mem::take(&mut self.writer.has_load)
+            && response.is_none()
+            && cx.turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+        {
+            cx.turn.calls.lost_share_loads += 1;
+        }
         let results = match response {
             Some(Response::ShareState(response)) if response.error_code == 0 => {
                 Some(response.partitions)

@@ -124,6 +124,8 @@ pub(crate) struct Calls {
     markers: BTreeMap<(LogId, Str), usize>,
     /// How many WriteTxnMarkers requests this process has abandoned. Each of them may still arrive.
     pub(crate) lost_markers: i64,
+    /// The same for loads of share groups' delivery state.
+    pub(crate) lost_share_loads: i64,
 }
 
 impl Calls {

@@ -1,8 +1,11 @@
 //! Compares the partitions' producers with the coordinators. They disagree if the transaction log has lost records.
 
+mod markers;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Error, Topic, Whom};
+use highwater_core::health::{COMMIT_MARKERS, LAST_COMMITS};
 use highwater_core::wire::generated::describe_producers_request::TopicRequest;
 use highwater_core::wire::generated::describe_producers_response::ProducerState;
 use highwater_core::wire::generated::describe_transactions_response::TransactionState;
@@ -11,6 +14,7 @@ use highwater_core::wire::generated::{
 };
 
 use super::{TRANSACTIONAL_ID_NOT_FOUND, is_hanging, tracks};
+use crate::ops::reports::Reports;
 use crate::ops::{complete, topics};
 use crate::out::{Failure, warn};
 
@@ -32,12 +36,12 @@ pub(crate) struct Disagreements {
 /// A topic, a partition, and a transactional producer that it knows.
 type Writer = (String, i32, ProducerState);
 
-/// Checks the partitions that `brokers` lead, and warns if that leaves any out. `commits` is [`highwater_core::health::LAST_COMMITS`].
+/// Checks the partitions that `brokers` lead, and warns if that leaves any out.
 pub(crate) async fn find(
     client: &mut Client,
     brokers: &[i32],
     topics: &[Topic],
-    commits: &[String],
+    reports: &Reports,
 ) -> Disagreements {
     let mut found = Disagreements::default();
     if let Some(log) = topics
@@ -49,7 +53,7 @@ pub(crate) async fn find(
             .iter()
             .all(|one| brokers.contains(&one.leader_id))
         {
-            true => compare(client, (brokers, topics), commits, &mut found).await,
+            true => compare(client, (brokers, topics), reports, &mut found).await,
             false => Err(Failure::Said("a coordinator is not available".into())),
         };
         found.is_incomplete = compared.is_err();
@@ -63,18 +67,32 @@ pub(crate) async fn find(
 async fn compare(
     client: &mut Client,
     (brokers, topics): (&[i32], &[Topic]),
-    commits: &[String],
+    reports: &Reports,
     found: &mut Disagreements,
 ) -> Result<(), Failure> {
     // The partitions are read first, because a producer can pass an epoch that was read earlier.
     let (writers, completeness) = writers(client, brokers, topics).await?;
-    let ids = BTreeSet::from_iter(writers.iter().map(|(.., producer)| producer.producer_id));
+    let mut lost = BTreeSet::new();
+    let compared = markers::find_lost(
+        client,
+        (brokers, topics),
+        &reports.listed(COMMIT_MARKERS),
+        &mut lost,
+    )
+    .await;
+    let mut ids = BTreeSet::from_iter(writers.iter().map(|(.., producer)| producer.producer_id));
+    ids.extend(&lost);
     let states = states(client, brokers, &ids).await?;
+    let lost = lost.iter().filter_map(|producer| states.get(producer));
+    found
+        .rolled_back
+        .extend(lost.map(|state| state.transactional_id.to_string()));
     // An unknown producer's transaction hangs only if ACLs hide no transactional ID.
     let visibility = match states.len() < ids.len() {
         true => complete::check_transactions(client).await,
         false => Ok(()),
     };
+    let commits = reports.listed(LAST_COMMITS);
     let epochs = BTreeMap::from_iter(commits.iter().filter_map(|entry| entry.rsplit_once(':')));
     for (topic, partition, producer) in &writers {
         let (state, start) = (
@@ -98,7 +116,7 @@ async fn compare(
             found.hanging.push(format!("{topic}-{partition}:{start}"));
         }
     }
-    completeness.and(visibility)
+    completeness.and(compared).and(visibility)
 }
 
 /// Returns the transactional producers of all partitions, and the reason if it has left a partition out.

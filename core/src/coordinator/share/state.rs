@@ -89,6 +89,7 @@ impl ShareGroup {
                 Some(SharePartitionValue {
                     leader_epoch: -1,
                     token: -1,
+                    lost_loads: 0,
                     sequence: 0,
                     progress,
                 }),
@@ -160,6 +161,13 @@ impl Groups {
         if stored.is_some_and(|stored| stored.leader_epoch() > row.leader_epoch) {
             return Err(ErrorCode::FencedLeaderEpoch);
         }
+        // An abandoned load can arrive after its retry. A new token would make the leader drop locks that members rely on.
+        let header = stored.and_then(|stored| stored.header.as_ref());
+        if header.is_some_and(|last| {
+            last.leader_epoch == row.leader_epoch && last.lost_loads > row.lost_loads
+        }) {
+            return Err(ErrorCode::FencedStateEpoch);
+        }
         if stored.is_none() {
             // The leader retries until this broker knows the partition too.
             image
@@ -192,6 +200,7 @@ impl Groups {
         };
         let header = SharePartitionValue {
             leader_epoch: row.leader_epoch,
+            lost_loads: row.lost_loads,
             token: fx.end,
             sequence: 0,
             progress,
@@ -234,6 +243,7 @@ impl Groups {
         let progress = Bytes::copy_from_slice(&row.progress);
         let header = SharePartitionValue {
             leader_epoch: row.leader_epoch,
+            lost_loads: row.lost_loads,
             token: row.token,
             sequence: row.sequence,
             progress,
@@ -298,6 +308,7 @@ impl Groups {
                 key,
                 Some(SharePartitionValue {
                     leader_epoch: stored.leader_epoch(),
+                    lost_loads: stored.header.as_ref().map_or(0, |last| last.lost_loads),
                     token: fx.end,
                     sequence: 0,
                     progress,

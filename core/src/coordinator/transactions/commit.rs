@@ -271,6 +271,11 @@ impl Coordinators<Transactions> {
             .is_some_and(|coordinator| coordinator.epoch == marking.epoch);
         mutant!(T09AnswerToFormer => is_current = true);
         probe!(MarkersOfFormerCoordinator if !is_current);
+        self.decide_in(turn, replicas, marking.log, |state, _| {
+            if let Some(transaction) = state.all.get_mut(&marking.id).filter(|_| is_current) {
+                transaction.track_markers(response);
+            }
+        });
         // Where the producer has a later epoch, the transaction has already ended.
         let done = [ErrorCode::None, ErrorCode::InvalidProducerEpoch].map(ErrorCode::code);
         let written = rows.filter(|(_, code)| is_current && done.contains(code));

@@ -191,7 +191,8 @@ impl Machine for Transactions {
         match records::read(record) {
             Some((id, Some(mut one))) => {
                 if let Some(earlier) = self.all.get_mut(&id) {
-                    one.last_commit = core::mem::take(&mut earlier.last_commit);
+                    one.last_commit
+                        .inherit(core::mem::take(&mut earlier.last_commit));
                 }
                 one.track_commit();
                 self.all.insert(id, one.into());

@@ -46,6 +46,10 @@ pub(super) fn state(id: &Str, one: &Transaction, wall: Wall) -> NewRecord {
         previous_producer_id: one.previous.unwrap_or(-1),
         next_producer_id: one.next.unwrap_or(-1),
         client_transaction_version: if one.bumped { BUMPS } else { 0 },
+        commit_markers: match one.phase {
+            Phase::CompleteCommit => one.commit_markers().to_vec(),
+            _ => Vec::new(),
+        },
         ..TransactionLogValue::default()
     };
     NewRecord {
@@ -88,7 +92,7 @@ pub(super) fn read(record: &StoredRecord) -> Option<(Str, Option<Transaction>)> 
     });
     let started = value.transaction_start_timestamp_ms;
     let known = |producer: i64| (producer >= 0).then_some(producer);
-    let one = Transaction {
+    let mut one = Transaction {
         epoch: value.producer_epoch,
         phase: Phase::numbered(value.transaction_status)?,
         places: places.collect(),
@@ -100,5 +104,6 @@ pub(super) fn read(record: &StoredRecord) -> Option<(Str, Option<Transaction>)> 
         updated: Wall(value.transaction_last_update_timestamp_ms),
         ..Transaction::new(value.producer_id, value.transaction_timeout_ms)
     };
+    one.last_commit.markers = value.commit_markers;
     Some((id, Some(one)))
 }

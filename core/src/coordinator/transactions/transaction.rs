@@ -144,7 +144,13 @@ impl Transaction {
     pub(super) fn write(&mut self, id: &Str, fx: &mut Effects) {
         self.updated = fx.wall;
         self.track_commit();
-        fx.records.push(records::state(id, self, fx.wall));
+        let mut record = records::state(id, self, fx.wall);
+        // The positions of the markers are only evidence, and must not keep a commit from completing.
+        if self.phase == Phase::CompleteCommit && !fx.fits(core::slice::from_ref(&record)) {
+            self.last_commit.markers.clear();
+            record = records::state(id, self, fx.wall);
+        }
+        fx.records.push(record);
     }
 
     /// It writes to these partitions, too. If nothing was open, a transaction begins.

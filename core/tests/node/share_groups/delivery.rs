@@ -299,3 +299,40 @@ fn a_long_lock_ends_when_its_session_is_opened_again() {
     a.epoch = 0;
     assert_eq!(a.fetch(alone), [(0, 2)]);
 }
+
+#[test]
+fn a_load_that_arrives_after_its_retry_does_not_fence_the_leader() {
+    let alone = &mut node_with(&[]);
+    Member::join(alone, "a");
+    let mut send = |leader_epoch, token, lost_loads| {
+        let partitions = vec![ShareStateWrite {
+            topic_id: topic_id(alone),
+            leader_epoch,
+            token,
+            sequence: 1,
+            lost_loads,
+            ..Default::default()
+        }];
+        match alone.ask_as_broker(
+            0,
+            Body::ShareState(ShareStateRequest {
+                group_id: GROUP,
+                partitions,
+            }),
+        ) {
+            Reply::Body(Response::ShareState(mut response)) => response.partitions.remove(0),
+            other => panic!("{other:?}"),
+        }
+    };
+    let token = send(0, -1, 1).token;
+    assert_eq!(
+        send(0, -1, 0).error_code,
+        ErrorCode::FencedStateEpoch.code()
+    );
+    assert_eq!(send(0, token, 1).error_code, 0);
+    assert_eq!(
+        send(1, -1, 0).error_code,
+        0,
+        "another process has its own count"
+    );
+}

@@ -22,7 +22,11 @@ pub mod raft_history;
 pub mod raft_introduction;
 pub mod raft_join_request;
 pub mod raft_join_response;
+pub mod share_partition_value;
+pub mod share_state_request;
+pub mod transaction_log_value;
 pub mod write_txn_markers_request;
+pub mod write_txn_markers_response;
 
 pub use broker_heartbeat_request::BrokerHeartbeatRequest;
 pub use broker_heartbeat_response::BrokerHeartbeatResponse;
@@ -41,7 +45,11 @@ pub use raft_history::RaftHistory;
 pub use raft_introduction::RaftIntroduction;
 pub use raft_join_request::RaftJoinRequest;
 pub use raft_join_response::RaftJoinResponse;
+pub use share_partition_value::SharePartitionValue;
+pub use share_state_request::ShareStateRequest;
+pub use transaction_log_value::TransactionLogValue;
 pub use write_txn_markers_request::WriteTxnMarkersRequest;
+pub use write_txn_markers_response::WriteTxnMarkersResponse;
 
 /// Expands to the items in the braces only if the message before them is not the type of release 0.3.0.
 #[doc(hidden)]
@@ -64,6 +72,10 @@ macro_rules! if_changed {
 (RaftIntroduction { $($item:item)* }) => { $($item)* };
 (RaftJoinRequest { $($item:item)* }) => { $($item)* };
 (RaftJoinResponse { $($item:item)* }) => { $($item)* };
+(SharePartitionValue { $($item:item)* }) => { $($item)* };
+(ShareStateRequest { $($item:item)* }) => { $($item)* };
+(TransactionLogValue { $($item:item)* }) => { $($item)* };
 (WriteTxnMarkersRequest { $($item:item)* }) => { $($item)* };
+(WriteTxnMarkersResponse { $($item:item)* }) => { $($item)* };
 ($same:ident { $($item:item)* }) => {};
 }
