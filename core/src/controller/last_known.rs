@@ -32,22 +32,16 @@ impl Controller {
     /// Returns the elections for which every log is reported, or no longer awaited.
     pub(super) fn elect_after_crash(&self, turn: &Turn<'_>) -> Vec<Record> {
         let elect = |(key, member): (Key, BrokerId)| {
-            let isr = self.next_isr(turn, key, member)?;
-            let leader = isr[0];
-            Some(change(
-                key.0,
-                key.1,
-                (leader != member).then_some(isr),
-                Some(Some(leader)),
-            ))
+            let leader = self.most_complete(turn, key, member)?;
+            let isr = (leader != member).then(|| Vec::from([leader]));
+            Some(change(key.0, key.1, isr, Some(Some(leader))))
         };
         let waiting = self.planned(turn.image).unverified_members();
         waiting.filter_map(elect).collect()
     }
 
-    /// Returns the ISR, leader first. That is `member` alone, unless another replica has a later log. Returns `None` while a report is
-    /// awaited.
-    fn next_isr(&self, turn: &Turn<'_>, key: Key, member: BrokerId) -> Option<Vec<BrokerId>> {
+    /// Returns `member`, unless another replica has a later log. Returns `None` while a report is awaited.
+    fn most_complete(&self, turn: &Turn<'_>, key: Key, member: BrokerId) -> Option<BrokerId> {
         let image = self.planned(turn.image);
         let partition = image.partition(key.0, key.1)?;
         let candidates = self.candidates(image, key, partition);
@@ -55,7 +49,7 @@ impl Controller {
         let own = match state(member)? {
             Candidate::Open(end) => end,
             // An eligible replica takes over from a failed leader, and clients get the log's error meanwhile.
-            Candidate::Failed => return Some([member].into()),
+            Candidate::Failed => return Some(member),
             Candidate::Down | Candidate::Unreported => return None,
         };
         let are_complete = image.complete_outside_isr(key).next().is_some();
@@ -73,7 +67,7 @@ impl Controller {
                 Candidate::Open(end)
                     if !are_complete && end.proves_rollback_of(own, partition.unclean_epoch) =>
                 {
-                    return Some([member].into());
+                    return Some(member);
                 }
                 Candidate::Open(end)
                     if end.compare(best.1).is_gt()
@@ -85,14 +79,7 @@ impl Controller {
                 _ => {}
             }
         }
-        // After an ordinary crash the member has every committed record, and can take over again.
-        let stays = !are_complete && best.0 != member;
-        Some(
-            [best.0]
-                .into_iter()
-                .chain(stays.then_some(member))
-                .collect(),
-        )
+        Some(best.0)
     }
 
     /// Returns true for two session timeouts after this controller has first heard from a broker's process. That limits the wait for a

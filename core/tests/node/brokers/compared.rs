@@ -144,15 +144,15 @@ fn report_fully(
 
 #[test]
 fn a_member_that_could_commit_alone_yields_only_to_a_log_that_extends_its_own() {
-    for (case, other, isr) in [
-        ("equal", (1, 2, 5, 7, true), &[2][..]),
-        ("longer", (1, 2, 5, 9, true), &[3, 2]),
-        ("continued in a later epoch", (2, 2, 7, 9, true), &[3, 2]),
-        ("may have diverged", (2, 2, 6, 9, true), &[2]),
-        ("an earlier epoch", (0, 2, 5, 9, true), &[2]),
-        ("lacks a deletion", (1, 0, 5, 9, true), &[2]),
-        ("not fsynced", (1, 2, 5, 9, false), &[2]),
-        ("reports the rollback itself", (1, 2, 8, 9, true), &[2]),
+    for (case, other, leader) in [
+        ("equal", (1, 2, 5, 7, true), 2),
+        ("longer", (1, 2, 5, 9, true), 3),
+        ("continued in a later epoch", (2, 2, 7, 9, true), 3),
+        ("may have diverged", (2, 2, 6, 9, true), 2),
+        ("an earlier epoch", (0, 2, 5, 9, true), 2),
+        ("lacks a deletion", (1, 0, 5, 9, true), 2),
+        ("not fsynced", (1, 2, 5, 9, false), 2),
+        ("reports the rollback itself", (1, 2, 8, 9, true), 2),
     ] {
         let mut alone = offline();
         restart(&mut alone, 2, 8, &[7], false);
@@ -162,7 +162,7 @@ fn a_member_that_could_commit_alone_yields_only_to_a_log_that_extends_its_own() 
         report_fully(&mut alone, 3, other);
         assert_eq!(
             state(&alone),
-            (vec![2, 3, 4], isr.to_vec(), isr[0]),
+            (vec![2, 3, 4], vec![leader], leader),
             "{case}"
         );
     }
