@@ -6,6 +6,7 @@ pub(crate) mod acls;
 pub(crate) mod brokers;
 pub(crate) mod complete;
 pub(crate) mod configs;
+pub(crate) mod epochs;
 pub(crate) mod figure;
 pub(crate) mod groups;
 pub(crate) mod health;

@@ -65,6 +65,17 @@ impl Client {
         broker: i32,
         groups: &[&str],
     ) -> Result<BTreeMap<String, Committed>, Error> {
+        self.committed_with_rows(broker, groups, |_| ()).await
+    }
+
+    /// As [`Self::committed_on_broker`], and passes each group's part of a batched response to `on_group`. Unstable.
+    #[doc(hidden)]
+    pub async fn committed_with_rows(
+        &mut self,
+        broker: i32,
+        groups: &[&str],
+        mut on_group: impl FnMut(&OffsetFetchResponseGroup),
+    ) -> Result<BTreeMap<String, Committed>, Error> {
         let address = self.find(Route::To(Whom::Broker(broker))).await?;
         self.reach(&address).await?;
         let link = self.links.get(&address);
@@ -92,8 +103,10 @@ impl Client {
             let version = Some(BATCHED_OFFSET_FETCH);
             let pending = self.send_in(&address, &request, version).await?;
             let response = self.answer(&address, pending, self.patience).await?;
-            let known = response.groups.iter().filter(|one| one.error_code == 0);
-            found.extend(known.map(|one| (one.group_id.to_string(), committed(one))));
+            for group in response.groups.iter().filter(|one| one.error_code == 0) {
+                on_group(group);
+                found.insert(group.group_id.to_string(), committed(group));
+            }
         }
         Ok(found)
     }

@@ -4,6 +4,7 @@ import shutil
 import subprocess
 import time
 
+from confluent_kafka import Consumer, TopicPartition
 from support.node import Node, eventually, steady_port
 from system.clients.librdkafka import consume, create, produce, producer
 
@@ -119,3 +120,23 @@ def test_a_share_group_is_beyond_the_log_end_although_a_delayed_record_holds_its
     replace(node.data / "t-0", tmp_path / "backup")
     node.start()
     eventually("health fails", lambda: health(node)["groups_beyond_log_end"] == ["workers:t-0"])
+
+
+def test_a_committed_leader_epoch_shows_a_rollback_after_the_log_has_grown_back(nodes, tmp_path):
+    node = nodes(num_partitions=1)
+    create(node, "t")
+    produce(node, "t", ["shared"])
+    node.stop()
+    shutil.copytree(node.data / "t-0", tmp_path / "backup")
+    produce(node.start(), "t", ["lost"])
+    last = consume(node, "t", 2)[-1]
+    client = Consumer({"bootstrap.servers": node.address, "group.id": "g"})
+    client.commit(offsets=[TopicPartition("t", 0, 2, leader_epoch=last.leader_epoch())], asynchronous=False)
+    client.close()
+    assert health(node)["healthy"]
+    node.stop()
+    replace(node.data / "t-0", tmp_path / "backup")
+    produce(node.start(), "t", ["new", "more"])
+    assert "g:t-0" in health(node)["groups_beyond_log_end"]
+    run(node, "groups", "reset", "g", "-t", "t", "--to", "1").check_returncode()
+    assert "g:t-0" not in health(node)["groups_beyond_log_end"]

@@ -1,11 +1,42 @@
-//! Finds the groups whose committed offset is beyond the end of a log. They would skip the next records.
+//! Finds the groups whose committed offset is beyond the end of a log, or of its leader epoch. They would skip the next records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Committed, Error, Topic, When};
+use highwater_core::Offset;
+use highwater_core::wire::generated::offset_fetch_response::OffsetFetchResponseGroup;
 
-use crate::ops::{groups, share, topics};
+use crate::ops::{epochs, groups, share, topics};
 use crate::out::warn;
+
+/// An offset that was committed with the leader epoch of the last record read.
+struct EpochCommit {
+    group: String,
+    topic: String,
+    partition: i32,
+    epoch: i32,
+    offset: Offset,
+}
+
+impl EpochCommit {
+    fn add_all(group: &OffsetFetchResponseGroup, commits: &mut Vec<Self>) {
+        for topic in &group.topics {
+            let rows = (topic.partitions.iter())
+                .filter(|row| row.error_code == 0 && row.committed_leader_epoch >= 0);
+            commits.extend(rows.map(|row| Self {
+                group: group.group_id.to_string(),
+                topic: topic.name.to_string(),
+                partition: row.partition_index,
+                epoch: row.committed_leader_epoch,
+                offset: row.committed_offset,
+            }));
+        }
+    }
+
+    fn key(&self) -> epochs::PartitionEpoch<'_> {
+        (&self.topic, self.partition, self.epoch)
+    }
+}
 
 /// Returns them as `GROUP:TOPIC-PARTITION`, and whether it has checked all groups. It warns if not.
 pub(super) async fn find(
@@ -16,9 +47,9 @@ pub(super) async fn find(
 ) -> (Vec<String>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
-    let mut has_all_brokers = true;
+    let (mut has_all_brokers, mut with_epochs) = (true, Vec::new());
     for &broker in brokers {
-        match committed_on(client, broker, &mut unchecked).await {
+        match committed_on(client, broker, &mut unchecked, &mut with_epochs).await {
             Ok(offsets) => committed.extend(offsets),
             Err(error) => {
                 has_all_brokers = false;
@@ -73,6 +104,23 @@ pub(super) async fn find(
             }
         }
     }
+    // A log that has grown back has its new records in a later epoch.
+    with_epochs.retain(|one| {
+        ends.get(&one.topic)
+            .and_then(|ends| ends.get(&one.partition))
+            >= Some(&one.offset)
+    });
+    let wanted = with_epochs.iter().map(EpochCommit::key).collect();
+    let epoch_ends = epochs::ends(client, (brokers, &topics), wanted).await;
+    for one in &with_epochs {
+        match epoch_ends.get(&one.key()) {
+            Some((_, end)) if (0..one.offset).contains(end) => {
+                found.push(format!("{}:{}-{}", one.group, one.topic, one.partition))
+            }
+            Some(_) => {}
+            None => _ = unchecked.insert(one.group.clone()),
+        }
+    }
     if !unchecked.is_empty() {
         let count = unchecked.len();
         warn(&format!(
@@ -100,6 +148,7 @@ async fn committed_on(
     client: &mut Client,
     broker: i32,
     unchecked: &mut BTreeSet<String>,
+    with_epochs: &mut Vec<EpochCommit>,
 ) -> Result<BTreeMap<String, Committed>, Error> {
     let listed = groups::on_broker(client, broker).await?;
     let names = |is_share: bool| {
@@ -107,7 +156,11 @@ async fn committed_on(
             .filter(|group| group.group_type.eq_ignore_ascii_case("share") == is_share);
         Vec::from_iter(chosen.map(|group| group.group_id.as_str()))
     };
-    let mut committed = client.committed_on_broker(broker, &names(false)).await?;
+    let mut committed = client
+        .committed_with_rows(broker, &names(false), |group| {
+            EpochCommit::add_all(group, with_epochs)
+        })
+        .await?;
     for (group, offsets) in share::offsets_on_broker(client, broker, &names(true)).await? {
         if offsets.values().flatten().any(|one| one.error_code != 0) {
             continue;

@@ -72,14 +72,8 @@ async fn compare(
 ) -> Result<(), Failure> {
     // The partitions are read first, because a producer can pass an epoch that was read earlier.
     let (writers, completeness) = writers(client, brokers, topics).await?;
-    let mut lost = BTreeSet::new();
-    let compared = markers::find_lost(
-        client,
-        (brokers, topics),
-        &reports.listed(COMMIT_MARKERS),
-        &mut lost,
-    )
-    .await;
+    let (lost, compared) =
+        markers::find_lost(client, (brokers, topics), &reports.listed(COMMIT_MARKERS)).await;
     let mut ids = BTreeSet::from_iter(writers.iter().map(|(.., producer)| producer.producer_id));
     ids.extend(&lost);
     let states = states(client, brokers, &ids).await?;
