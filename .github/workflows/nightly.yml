@@ -46,6 +46,7 @@ jobs:
           - jepsen --shard 4/4
           - security
           - tiering
+          - mirror
           - queues
           - services
     steps:
@@ -54,7 +55,7 @@ jobs:
           # `compat` builds the last release.
           fetch-depth: 0
       - uses: ./.github/actions/setup
-      - if: matrix.part == 'clients' || matrix.part == 'tiering' || matrix.part == 'deploy'
+      - if: matrix.part == 'clients' || matrix.part == 'tiering' || matrix.part == 'mirror' || matrix.part == 'deploy'
         uses: mamba-org/setup-micromamba@v2
       - name: Run the part
         # Below the job's limit, so that a part that hangs still uploads its logs.

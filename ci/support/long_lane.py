@@ -67,6 +67,8 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "jepsen": jepsen,
     "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "azure"), ("tiering", "jepsen"), ("tiering", "upgrade")],
+    "mirror": lambda: [("sim", "--workload", "mirror", "--seeds", "200"),
+                       *(("mirror", part) for part in ("pages", "streams", "backup", "secured", "memory"))],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
     "services": lambda: [("services", "--bugs"), ("services", "--correct"), ("services", "--correct", "--busy", "--first-seed", "11"),
                          ("services", "--verdicts"), ("shop",)],

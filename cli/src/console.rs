@@ -13,6 +13,7 @@ mod connect;
 mod groups;
 mod guard;
 mod history;
+mod mirror;
 mod overview;
 mod queues;
 mod records;

@@ -1,6 +1,7 @@
 //! The `highwater` command: a node, and what one types to use it.
 
 mod acls;
+mod backup;
 mod cluster;
 mod configs;
 mod console;
@@ -8,6 +9,7 @@ mod consume;
 mod dump;
 mod groups;
 mod internal;
+mod mirror;
 mod ops;
 mod out;
 mod perf;
@@ -106,6 +108,16 @@ enum Command {
     /// List, set and remove quotas.
     #[command(alias = "quota")]
     Quotas(quotas::Quotas),
+    /// Copy topics from Kafka or Highwater at equal offsets, move to the copies, and move back.
+    ///
+    /// The common options name the Highwater cluster with the mirrors, and --source the other. See docs/moving-from-kafka.md.
+    Mirror(mirror::Arguments),
+    /// Back up a running Highwater or Kafka cluster to an object store or a directory.
+    ///
+    /// See docs/backup.md.
+    Backup(backup::Arguments),
+    /// Restore topics and group offsets from a cut of `highwater backup`, at their original offsets.
+    Restore(backup::restore::Restore),
     /// Measure the throughput and latency of a cluster.
     Perf(perf::Perf),
     /// Inspect log segments on disk, without a running cluster.
@@ -197,6 +209,9 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Some(Command::Acls(command)) => reach::run(acls::acls(command)),
         Some(Command::Users(command)) => reach::run(users::users(command)),
         Some(Command::Quotas(command)) => reach::run(quotas::quotas(command)),
+        Some(Command::Mirror(command)) => reach::run(mirror::mirror(command)),
+        Some(Command::Backup(command)) => reach::run(backup::backup(command)),
+        Some(Command::Restore(command)) => reach::run(backup::restore::restore(command)),
         Some(Command::Perf(command)) => reach::run(perf::perf(command)),
         Some(Command::Log(command)) => dump::log(command),
         Some(Command::Recover(command)) => recover::recover(command),

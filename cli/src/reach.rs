@@ -80,6 +80,18 @@ pub(crate) struct Reach {
 }
 
 impl Reach {
+    /// Returns the options for a second cluster. It shares the timeout, and no credentials.
+    pub(crate) fn other_cluster(&self, bootstrap: &str, command_config: Option<PathBuf>) -> Self {
+        Self {
+            bootstrap: Some(bootstrap.to_owned()),
+            profile: None,
+            command_config,
+            patience: self.patience,
+            output: self.output,
+            config_file: OnceLock::new(),
+        }
+    }
+
     pub(crate) fn out(&self) -> Out {
         Out::new(self.output)
     }

@@ -30,7 +30,8 @@ impl Client {
     }
 
     /// Returns the committed offsets of these partitions, once no open transaction has offsets for them (KIP-447).
-    pub(crate) async fn stable_offsets(
+    #[doc(hidden)]
+    pub async fn stable_offsets(
         &mut self,
         group: &str,
         partitions: &Share,

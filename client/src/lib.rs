@@ -49,6 +49,8 @@ mod fetcher;
 mod io;
 mod link;
 mod member;
+#[doc(hidden)]
+pub mod mirror;
 mod offsets;
 mod partitioner;
 mod peek;

@@ -249,7 +249,7 @@ impl Client {
 }
 
 /// Joins a host and a port. Brokers advertise IPv6 addresses without brackets.
-fn host_and_port(host: &str, port: i32) -> String {
+pub(crate) fn host_and_port(host: &str, port: i32) -> String {
     match host.contains(':') && !host.starts_with('[') {
         true => format!("[{host}]:{port}"),
         false => format!("{host}:{port}"),

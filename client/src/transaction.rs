@@ -127,7 +127,8 @@ impl Client {
     }
 
     /// Adds a group member's offsets to the producer's transaction. The coordinator rejects a member of an old generation (KIP-447).
-    pub(crate) async fn commit_in_transaction(
+    #[doc(hidden)]
+    pub async fn commit_in_transaction(
         &mut self,
         producer: &mut Producer,
         (group, member_id, generation): (&str, Str, i32),

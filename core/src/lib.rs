@@ -29,6 +29,8 @@ mod lazy_map;
 pub mod live;
 pub mod log;
 mod membership;
+#[doc(hidden)]
+pub mod mirror;
 mod monitoring;
 pub mod mutant;
 mod names;

@@ -8,6 +8,7 @@ pub use crate::command::{
 pub use crate::effect::{Effect, Outbox};
 pub use crate::event::{CorruptRange, Event, Finding, MetaEvent, QuarantinedLog};
 pub use crate::handlers::api_versions;
+pub use crate::image::is_valid_topic_config;
 pub use crate::monitoring::ask_leader;
 pub use crate::node::uncommitted;
 pub use crate::older_releases::parse_listed_records;

@@ -7,6 +7,7 @@ use core::ops::Bound;
 use crate::coordinator::Coordinators;
 use crate::ids::{BrokerId, LogId, Offset};
 use crate::image::Image;
+use crate::mirror::NOTES_GROUP;
 use crate::protocol::{Body, Request};
 use crate::read_plan::ReadPlan;
 use crate::replica::{Partition, ReplicaTable, Role, State};
@@ -230,7 +231,7 @@ pub(crate) fn offsets(
         let group = after.map_or(Bound::Unbounded, |after| Bound::Included(&after.group));
         let groups = &coordinator.state.offsets;
         let groups = groups.range::<Str, _>((group, Bound::Unbounded));
-        for (group, offsets) in groups {
+        for (group, offsets) in groups.filter(|(group, _)| !group.starts_with(NOTES_GROUP)) {
             let after = after.filter(|after| after.group == *group);
             let after = after.map(|after| (after.topic.clone(), after.number));
             let after = after.map_or(Bound::Unbounded, Bound::Excluded);

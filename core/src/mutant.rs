@@ -858,6 +858,12 @@ mutants! {
     AnyHistoryIsFollowed = 2013,
     /// A replica that restarts after the remote log drops its records without looking for their objects.
     DroppedObjectsUnchecked = 2014,
+    /// The copier commits group offsets once the mirror has their inputs, without waiting for the cut.
+    OffsetsCopiedBeforeCut = 2101,
+    /// The leader of a promoted topic does not abort the copied transactions that are open.
+    PromotionLeavesTransactionsOpen = 2102,
+    /// The copier does not ask a source's leader where the mirror's last epoch ends.
+    SourceDivergenceUnchecked = 2103,
 }
 
 impl Bug {

@@ -19,6 +19,7 @@ use madsim::task::NodeId;
 
 use crate::cluster::{DATA, Machine};
 use crate::plan::{Feature, Plan};
+use crate::workload::mirror;
 use crate::world::{OFFSETS, TOPIC, World};
 
 /// The topics that coordinators write to. Each copy of them is compacted by itself.
@@ -97,6 +98,10 @@ async fn judge(world: &World, nodes: &[&Machine], plan: &Plan) -> Result<u64, Vi
             .find(|topic| folder.starts_with(&*topic.name));
         let judged = if INTERNAL.iter().any(|topic| folder.starts_with(topic)) {
             compacted_copies_agree(copies)
+        } else if folder.contains(mirror::STATE) {
+            // The workload draws whether it is compacted.
+            (copies_agree(copies).and_then(|()| copies_are_whole(copies)))
+                .or_else(|_| compacted_copies_agree(copies))
         } else if topic.is_some_and(|topic| topic.has(Feature::Compacted)) {
             // These replicas differ, and are each checked against the topic's model.
             Ok(())

@@ -215,7 +215,7 @@ impl Plan {
         !Exclusion::LossOfLastCopy.applies_if(min < 2 || self.lag_ms < MAY_LAG_MS)
     }
 
-    /// Draws a full seed.
+    /// Draws a full seed, except for its mirror.
     pub(crate) fn draw() -> Self {
         // These two need settings under which the other clients cannot be judged.
         match draw::below(100) {
@@ -223,7 +223,7 @@ impl Plan {
             2..5 => return Self::draw_short(Workload::Expiry, false),
             _ => {}
         }
-        let mut features = draw::subset(Feature::ALL);
+        let mut features = draw::subset(&Feature::ALL[..Feature::Mirror as usize]);
         // Sparse seeds are cheaper, and leave more of their faults to each feature.
         if draw::percent(50) {
             features = draw::subset(&features);

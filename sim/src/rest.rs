@@ -122,6 +122,7 @@ pub(crate) async fn needs_others(
         Feature::Growing,
         Feature::Topics,
         Feature::Application,
+        Feature::Mirror,
         Feature::Transactions,
         Feature::ShareGroups,
         Feature::StreamsGroups,

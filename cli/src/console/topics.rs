@@ -72,6 +72,9 @@ pub(super) async fn describe(Call { client, params, .. }: Call<'_>) -> Outcome {
     let sizes = log_dirs::sizes_of(client, Some(&topic)).await?;
     let described = topics::describe::read(client, topic, Some(&sizes)).await?;
     page["rows"] = json!(described.partitions);
+    if let Some(mirror) = super::mirror::describe(client, params.required("name")?).await {
+        page["mirror"] = mirror;
+    }
     Ok(page)
 }
 

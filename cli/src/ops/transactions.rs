@@ -5,6 +5,7 @@ pub(crate) mod audit;
 use std::collections::BTreeMap;
 
 use highwater_client::{Client, Error, Whom};
+use highwater_core::mirror::COPIED_PRODUCER;
 use highwater_core::wire::generated::describe_producers_request::TopicRequest;
 use highwater_core::wire::generated::describe_producers_response::ProducerState;
 use highwater_core::wire::generated::{
@@ -134,7 +135,10 @@ pub(crate) async fn is_hanging(
     partition: i32,
     producer: &ProducerState,
 ) -> Result<bool, Error> {
-    if owner(client, topic, partition, producer).await?.is_some() {
+    // A copied transaction has its coordinator in the mirror's source.
+    if producer.producer_id >= COPIED_PRODUCER
+        || owner(client, topic, partition, producer).await?.is_some()
+    {
         return Ok(false);
     }
     // The transaction may have ended normally since the partition was read.

@@ -1,9 +1,11 @@
 //! Runs the client commands against a real node.
 
 mod admin;
+mod backup;
 mod console;
 mod groups;
 mod long_running;
+mod mirror;
 mod node;
 mod perf;
 mod queues;

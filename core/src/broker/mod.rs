@@ -189,6 +189,9 @@ impl Broker {
             Body::DeleteRecords(request) => {
                 handlers::delete_records(turn, &mut self.replicas, asked, &request)
             }
+            Body::MirrorAppend(request) => {
+                handlers::mirror_append(turn, &mut self.replicas, asked, &request)
+            }
             Body::OffsetForLeaderEpoch(request) => {
                 turn.reply(
                     id,
@@ -354,6 +357,12 @@ impl Broker {
 
     /// This broker answers as the leader of a log: if it is a coordinator's, that begins.
     fn coordinate(&mut self, turn: &mut Turn<'_>, log: LogId) {
+        if self.replicas.table().get(log).is_some() {
+            self.replicas
+                .table_mut()
+                .appender(log)
+                .abort_copied_transactions(turn);
+        }
         self.coordinators
             .start(turn, self.replicas.table_mut(), log);
         self.transactions

@@ -11,8 +11,10 @@ use crate::config::NodeConfig;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
 use crate::image::{
-    Image, LONGEST, ResourceType, check_config, check_together, has_nul, list_default, refusal,
+    Image, LONGEST, ResourceType, check_config, check_together, has_nul, is_mirror_config,
+    list_default, refusal,
 };
+use crate::mirror;
 use crate::wire::Str;
 use crate::wire::live::ConfigRecord;
 
@@ -81,6 +83,7 @@ pub(crate) fn plan_configs(
         .get(resource.1)
         .filter(|_| kind == ResourceType::Topic)
     {
+        image.check_mirror_configs(resource.1, &after, named.contains(mirror::EPOCH))?;
         records.extend(
             plan_tiering(image, config, (resource.1, topic.id), &after)?.map(Record::RemoteTopic),
         );
@@ -100,7 +103,10 @@ pub(crate) fn plan_all_configs(
 ) -> Result<Vec<Record>, Reject> {
     let (_, set) = configs_of(image, resource)?;
     let kept: BTreeSet<&Str> = configs.iter().map(|(name, _)| name).collect();
-    let gone = set.into_keys().filter(|name| !kept.contains(name));
+    // A tool that replaces all configs must not promote a mirror by omission.
+    let gone = set
+        .into_keys()
+        .filter(|name| !kept.contains(name) && !is_mirror_config(name));
     let mut changes: Vec<_> = gone.map(|name| (name, ConfigChange::Delete)).collect();
     let kept = configs.into_iter();
     changes.extend(kept.map(|(name, value)| (name, ConfigChange::Set(value))));

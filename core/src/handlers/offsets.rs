@@ -10,6 +10,7 @@ use crate::error::ErrorCode;
 use crate::handlers::once::once;
 use crate::ids::LogId;
 use crate::image::Image;
+use crate::mirror::is_copied_offset;
 use crate::mutant;
 use crate::protocol::{Asked, Response};
 use crate::replica::ReplicaTable;
@@ -68,6 +69,7 @@ pub(crate) fn offset_commit(
                 code => refused_topic(topic, code),
             });
         }
+        remove_rejected_copies(groups, image, group, &mut offsets, &mut topics);
         // -1 selects the broker's retention, and is the default in versions without the field.
         if request.retention_time_ms != -1 {
             let expires_at = fx.wall.0.saturating_add(request.retention_time_ms).max(0);
@@ -90,6 +92,37 @@ pub(crate) fn offset_commit(
         let topics = request.topics.iter();
         let topics = topics.map(|topic| refused_topic(topic, code)).collect();
         turn.reply(asked.id, response(topics));
+    }
+}
+
+/// Rejects the copier's offsets for a topic that is no longer a mirror, and those that would replace an offset of the group's own or of
+/// a later `mirror.epoch`. The copier cannot check this itself, because its request may be delayed.
+fn remove_rejected_copies(
+    groups: &Groups,
+    image: &Image,
+    group: &Str,
+    offsets: &mut Vec<((Str, i32), Committed)>,
+    topics: &mut [OffsetCommitResponseTopic],
+) {
+    let rejected = offsets.extract_if(.., |((topic, partition), new)| {
+        is_copied_offset(new.leader_epoch)
+            && (!image.is_mirror(topic)
+                || groups.pending.has(group, topic, *partition)
+                || committed(groups, group, topic, *partition)
+                    .is_some_and(|old| old.leader_epoch > new.leader_epoch))
+    });
+    let rejected =
+        BTreeSet::from_iter(rejected.map(|((_, partition), new)| (new.topic_id, partition)));
+    for topic in topics.iter_mut().filter(|_| !rejected.is_empty()) {
+        let id = image
+            .topics
+            .get(&topic.name)
+            .map_or(topic.topic_id, |known| known.id);
+        for row in &mut topic.partitions {
+            if rejected.contains(&(id, row.partition_index)) {
+                row.error_code = ErrorCode::PolicyViolation.code();
+            }
+        }
     }
 }
 
@@ -411,7 +444,10 @@ fn partition_row(
             mutant!(CommittedOffsetTooHigh => return found.offset + 1);
             found.offset
         }),
-        committed_leader_epoch: found.map_or(-1, |found| found.leader_epoch),
+        committed_leader_epoch: found
+            .map(|found| found.leader_epoch)
+            .filter(|epoch| !is_copied_offset(*epoch))
+            .unwrap_or(-1),
         metadata: Some(
             found
                 .map(|found| found.metadata.clone())

@@ -34,6 +34,8 @@ const ADDS_PARTITIONS: i16 = 12;
 const TOO_LARGE_INSIDE: &str = "the batch decompresses to more than the broker's log.decompressed.batch.max.bytes, or exceeds \
     max.message.bytes in the topic's compression.type";
 
+const READ_ONLY: &str = "the topic is a read-only mirror until `highwater mirror promote`";
+
 pub(crate) fn produce(
     turn: &mut Turn<'_>,
     replicas: &mut ReplicaTable,
@@ -305,6 +307,9 @@ fn row(
         record_errors: records.into_iter().map(at_fault).collect(),
         ..Default::default()
     };
+    if code == ErrorCode::PolicyViolation {
+        response.error_message = Some(Str::from_static(READ_ONLY));
+    }
     let moved = code == ErrorCode::NotLeaderOrFollower && version >= TELLS_LEADER;
     let partition = topic.ok().and_then(|topic| image.partition(topic, index));
     if let Some(partition) = partition.filter(|_| moved) {

@@ -85,6 +85,9 @@ fn delete(
         .local(turn.image, topic.id, asked.partition_index)?;
     let partition = replicas.table().partition(id);
     partition.serving().ok_or_else(|| partition.unavailable())?;
+    if turn.image.is_mirror(&partition.topic) {
+        return Err(ErrorCode::PolicyViolation);
+    }
     if !partition.settings.deletes && partition.settings.compaction.is_some() {
         // Of a compacted topic the latest of each key is to stay.
         return Err(ErrorCode::PolicyViolation);

@@ -15,9 +15,10 @@ mod state;
 mod store;
 
 pub(crate) use configs::{
-    Described, LONGEST, check_config, check_together, has_nul, list_default, refusal,
+    Described, LONGEST, check_config, check_together, has_nul, is_mirror_config, list_default,
+    refusal,
 };
-pub use configs::{ResourceType, addresses, broker_synonym};
+pub use configs::{ResourceType, addresses, broker_synonym, is_valid_topic_config};
 pub(crate) use internal_topics::usable_brokers;
 pub(crate) use lineage::{ElectedEnd, FormerLog, Recovering};
 pub(crate) use names::{illegal_name, is_reserved};

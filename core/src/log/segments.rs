@@ -395,7 +395,9 @@ impl Segments {
         let active = self.active();
         let is_full = active.size + u64::from(header.len) > u64::from(roll.bytes);
         let is_old = active.is_older(header.max_timestamp, roll.age_ms);
-        let rolled = active.size > 0 && (is_full || is_old);
+        // A mirror's holes can span any number of offsets in a few bytes.
+        let is_wide = header.last_offset() - active.base > Offset::from(i32::MAX);
+        let rolled = active.size > 0 && (is_full || is_old || is_wide);
         if rolled {
             self.seal();
         }

@@ -24,12 +24,13 @@ use crate::wire::live::{
     FindCoordinatorRequest, HeartbeatRequest, IncrementalAlterConfigsRequest,
     InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListConfigResourcesRequest,
     ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest,
-    ListShareRecordsRequest, ListTransactionsRequest, MetadataRequest, OffsetCommitRequest,
-    OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest,
-    RemoveRaftVoterRequest, SaslAuthenticateRequest, SaslHandshakeRequest, ShareAcknowledgeRequest,
-    ShareFetchRequest, ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, ShareStateRequest,
-    StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest, SyncGroupRequest,
-    TxnOffsetCommitRequest, UnregisterBrokerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest,
+    ListShareRecordsRequest, ListTransactionsRequest, MetadataRequest, MirrorAppendRequest,
+    OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest,
+    ProduceRequest, RemoveRaftVoterRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+    ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupDescribeRequest,
+    ShareGroupHeartbeatRequest, ShareStateRequest, StreamsGroupDescribeRequest,
+    StreamsGroupHeartbeatRequest, SyncGroupRequest, TxnOffsetCommitRequest,
+    UnregisterBrokerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -305,6 +306,7 @@ apis! {
         AlterShareGroupOffsets: AlterShareGroupOffsetsRequest, 0..=0;
         DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest, 0..=0;
         ListShareRecords: ListShareRecordsRequest, 0..=0;
+        MirrorAppend: MirrorAppendRequest, 0..=0;
     }
     // The same, with bytes of logs that the driver reads (`Reply::Fetch`).
     reads {

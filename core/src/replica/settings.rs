@@ -8,6 +8,7 @@ use crate::config::{Config, FlushPolicy, NodeConfig};
 use crate::error::ErrorCode;
 use crate::image::{Image, Topic};
 use crate::log::{Roll, Rules};
+use crate::mirror;
 use crate::mutant;
 use crate::records::demands::Demands;
 use crate::records::{Batch, Compression, NO_TIMESTAMP, record_infos};
@@ -91,10 +92,14 @@ impl Settings {
         let text = |name: &str| image.dynamic(config.broker, &topic.configs, name);
         let policies = text("cleanup.policy").unwrap_or(&config.cleanup_policy);
         let deletes = policies.split(',').any(|policy| policy.trim() == "delete");
+        // A mirror follows its source's log start, and the way back needs every offset.
+        let is_held = [mirror::SOURCE, mirror::WAY_BACK]
+            .iter()
+            .any(|name| topic.configs.contains_key(*name));
         let limit = |name: &str, default: i64| {
             let limit = or(text(name), default);
             mutant!(CompactedExpires => deletes = true);
-            (deletes && limit >= 0).then_some(limit)
+            (deletes && !is_held && limit >= 0).then_some(limit)
         };
         let retention_bytes = limit("retention.bytes", config.retention_bytes);
         let compression = text("compression.type").unwrap_or(&config.compression_type);

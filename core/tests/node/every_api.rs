@@ -53,7 +53,7 @@ fn who_asks_for_nothing_is_answered() {
         AlterShareGroupOffsetsRequest DeleteShareGroupOffsetsRequest DescribeShareGroupOffsetsRequest
         ShareAcknowledgeRequest ShareFetchRequest ShareGroupDescribeRequest ShareGroupHeartbeatRequest
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
-        StreamsGroupDescribeRequest StreamsGroupHeartbeatRequest ListShareRecordsRequest
+        StreamsGroupDescribeRequest StreamsGroupHeartbeatRequest ListShareRecordsRequest MirrorAppendRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();
     assert_eq!(asked, announced);

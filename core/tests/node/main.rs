@@ -23,6 +23,7 @@ mod internal_topics;
 mod judges;
 mod leader;
 mod log;
+mod mirror;
 mod observe;
 mod once;
 mod one_node;

@@ -300,3 +300,26 @@ fn listing_share_records_needs_describe_on_the_group_and_the_topic() {
         assert_eq!(response.error_code, expected.code());
     }
 }
+
+#[test]
+fn appending_to_a_mirror_needs_alter_on_the_cluster() {
+    let mut alone = secured();
+    alone.identity = user("alice");
+    for (granted, expected) in [
+        (Operation::Describe, ErrorCode::ClusterAuthorizationFailed),
+        (Operation::Alter, ErrorCode::None),
+    ] {
+        let acl = alice_may(granted, Pattern::Literal, "kafka-cluster");
+        alone.learn_of(
+            Acl {
+                resource: Resource::Cluster,
+                ..acl
+            }
+            .to_record(false),
+        );
+        let reply = alone.ask(0, Body::MirrorAppend(Default::default()));
+        assert!(
+            matches!(reply, Reply::Body(Response::MirrorAppend(response)) if response.error_code == expected.code())
+        );
+    }
+}

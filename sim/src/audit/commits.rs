@@ -378,6 +378,7 @@ fn successful_api(response: &Response) -> Option<&'static str> {
         Response::InitProducerId(it) => ("InitProducerId", it.error_code == 0),
         Response::AddOffsetsToTxn(it) => ("AddOffsetsToTxn", it.error_code == 0),
         Response::EndTxn(it) => ("EndTxn", it.error_code == 0),
+        Response::MirrorAppend(it) => ("MirrorAppend", it.error_code == 0),
         Response::SyncGroup(it) => ("SyncGroup", it.error_code == 0),
         Response::ConsumerGroupHeartbeat(it) => ("ConsumerGroupHeartbeat", it.error_code == 0),
         Response::StreamsGroupHeartbeat(it) => ("StreamsGroupHeartbeat", it.error_code == 0),

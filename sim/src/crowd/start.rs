@@ -17,7 +17,8 @@ use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
 use crate::workload::{
-    Signal, access, application, ledger, quitter, quotas, revoker, share, steward, table, watcher,
+    Signal, access, application, ledger, mirror, quitter, quotas, revoker, share, steward, table,
+    watcher,
 };
 
 /// When the seed waits for a client to end.
@@ -51,6 +52,7 @@ impl Crowd<'_> {
                 Feature::Topics => self.start_recreated_topics(),
                 Feature::Admin => self.start_admins(),
                 Feature::Application => self.start_application(),
+                Feature::Mirror => self.start_mirror(),
                 _ => {}
             }
         }
@@ -392,6 +394,16 @@ impl Crowd<'_> {
         let (config, finish) = (self.config("application"), self.finish.clone());
         self.spawn(Ends::WithWriters, self.client("application"), |client| {
             application::run(client.world, config, machines, finish)
+        });
+    }
+
+    fn start_mirror(&mut self) {
+        let machines = ["copier 0", "copier 1"]
+            .map(|name| self.add_machine(name))
+            .into();
+        let (config, finish) = (self.config("mirror"), self.finish.clone());
+        self.spawn(Ends::WithWriters, self.client("mirror"), |client| {
+            mirror::run(client.world, config, machines, finish)
         });
     }
 

@@ -77,6 +77,8 @@ features! {
     Admin,
     /// An application on `highwater-client` committed a transaction.
     Application,
+    /// A mirror was promoted.
+    Mirror,
 }
 
 impl Feature {

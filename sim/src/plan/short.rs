@@ -53,6 +53,8 @@ pub(crate) enum Workload {
     StreamsProtocol,
     /// A producer of small records, while nodes crash and replay a write-ahead journal whose files are reused.
     Journal,
+    /// An exactly-once application that moves to mirrors of its topics and back, while copiers are killed and run twice.
+    Mirror,
 }
 
 impl Workload {
@@ -75,6 +77,7 @@ impl Workload {
             Self::Share => &[F::ShareGroups],
             Self::StreamsProtocol => &[F::StreamsGroups],
             Self::Journal => &[F::Journal],
+            Self::Mirror => &[F::Mirror],
         }
     }
 
@@ -113,7 +116,7 @@ impl Workload {
     pub(crate) fn weight(self) -> u32 {
         match self {
             Self::Share => 8,
-            Self::Tiered | Self::ExactlyOnce => 5,
+            Self::Tiered | Self::ExactlyOnce | Self::Mirror => 5,
             Self::Table | Self::Produce | Self::ConsumerProtocol => 3,
             Self::Slow | Self::Admin | Self::Application | Self::StreamsProtocol => 1,
             _ => 2,
@@ -130,9 +133,9 @@ impl Workload {
         ])
     }
 
-    /// Returns the workload that `--short` gives to a seed: each in turn.
+    /// Returns the workload that `--short` gives to a seed: each in turn. `Mirror` is left out, so that recorded seeds keep theirs.
     pub(crate) fn of_seed(seed: u64) -> Self {
-        let all = Self::value_variants();
+        let all = &Self::value_variants()[..Self::Mirror as usize];
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -183,6 +186,10 @@ impl Plan {
             Workload::Corruption => plan.favour_corruption(),
             Workload::Journal => plan.favour_replays(),
             Workload::Table => plan.favour_divergence(),
+            // The usual producer would take most of the time.
+            Workload::Mirror => {
+                (plan.pause_ms, plan.record_bytes, plan.batch_records) = (0..300, 0, 5)
+            }
             Workload::Expiry => plan.shorten_expiry(),
             Workload::Slow => plan.slow_down(),
             Workload::Reassign => plan.favour_reassignments(),

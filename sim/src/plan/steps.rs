@@ -20,6 +20,9 @@ const STEPS_STREAM: u64 = PLAN_STREAM + 1;
 /// The share of long seeds that end with a disaster. They lack the final checks of their workloads.
 const DISASTER_PERCENT: u64 = 5;
 
+/// The full seeds up to this one are the fixed work of CI and the long lane. They draw no mirror, which has seeds of its own there.
+const FIXED_SEEDS: u64 = 30;
+
 /// The name of a full seed in its script.
 const FULL: &str = "full";
 
@@ -68,6 +71,11 @@ fn draw_plan(seed: u64, workload: Option<Workload>, is_long: bool) -> Plan {
     Stream::new(seed, PLAN_STREAM).scope(|| {
         let mut plan =
             workload.map_or_else(Plan::draw, |workload| Plan::draw_short(workload, is_long));
+        // Drawn last, so that the other draws of recorded seeds stay as they are.
+        if workload.is_none() && plan.slow.is_none() && plan.expiry.is_none() && seed > FIXED_SEEDS
+        {
+            plan.features.set(Feature::Mirror, draw::percent(30));
+        }
         if is_long {
             plan.lengthen();
         }

@@ -10,6 +10,7 @@ pub(crate) mod groups;
 pub(crate) mod keeper;
 mod lane;
 pub(crate) mod ledger;
+pub(crate) mod mirror;
 pub(crate) mod plain;
 pub(crate) mod producer;
 pub(crate) mod quitter;

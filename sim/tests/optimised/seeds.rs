@@ -149,3 +149,15 @@ fn a_replay_of_a_stale_or_torn_journal_frame_fails_the_seed() {
 fn a_reassignment_that_completes_early_fails_the_seed() {
     check_caught("reassign", "ReassignmentCompletesEarly", "move-completes");
 }
+
+#[test]
+fn an_application_moves_to_mirrors_and_back() {
+    assert_eq!(pass("--workload mirror --seeds 6")["seeds"], 6);
+    check_caught("mirror", "OffsetsCopiedBeforeCut", "mirror-cut");
+    check_caught(
+        "mirror",
+        "PromotionLeavesTransactionsOpen",
+        "mirror-hanging",
+    );
+    check_caught("mirror", "SourceDivergenceUnchecked", "mirror-diverged");
+}

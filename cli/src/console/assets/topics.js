@@ -2,8 +2,8 @@
 import { actionButton, createTopic, produce, remove } from "./actions.js";
 import { get, live } from "./api.js";
 import { configs } from "./configs.js";
-import { badge, checkbox, currentParams, empty, filterBox, h, heading, link, numberColumn, pager, setsParam, table, tabs } from "./dom.js";
-import { bounded, bytes, count, rate } from "./format.js";
+import { badge, checkbox, currentParams, empty, filterBox, h, heading, link, notice, numberColumn, pager, setsParam, stats, table, tabs } from "./dom.js";
+import { bounded, bytes, count, duration, rate } from "./format.js";
 import { groupList } from "./groups.js";
 import { noTopics } from "./overview.js";
 import { records } from "./records.js";
@@ -46,6 +46,13 @@ export function topics(params) {
   ];
 }
 
+function mirror({ state, problem, lag_records, lag_ms }) {
+  if (state === "promoted") return notice("warn", "The way back is open", "Retention and compaction are suspended until highwater mirror release.");
+  if (state === "stopped") return notice("bad", "This mirror has stopped", problem);
+  if (lag_records === null) return notice("warn", "Read-only mirror", "Its lag is unknown, because no copier has reported it lately.");
+  return stats(["Mirror", "Read-only"], ["Lag in records", count(lag_records)], ["Lag in time", lag_ms === null ? "unknown" : duration(lag_ms)]);
+}
+
 function partitions({ name, page }) {
   const isr = (row) => [row.in_sync.join(","), " ", row.in_sync.length < row.replicas.length && badge("warn", "out of sync")];
   const render = (data) => {
@@ -61,7 +68,7 @@ function partitions({ name, page }) {
       isTiered && bytesColumn("Remote size", "remote_bytes"),
       isTiered && bytesColumn("Upload lag", "upload_lag"),
     ];
-    return [table("Partitions", columns, data.rows), pager(data)];
+    return [data.mirror && mirror(data.mirror), table("Partitions", columns, data.rows), pager(data)];
   };
   return live(() => get("topic", { name, page }), render);
 }

@@ -78,6 +78,7 @@ rules! {
         AlterShareGroupOffsets: share::alter_offsets;
         DeleteShareGroupOffsets: share::delete_offsets;
         ListShareRecords: share::list_records;
+        MirrorAppend: cluster(Alter);
         Produce: data::produce;
         ListOffsets: data::list_offsets;
         AddPartitionsToTxn: transactions::add_partitions_to_txn;

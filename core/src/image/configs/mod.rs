@@ -3,6 +3,7 @@
 
 mod brokers;
 mod ignored;
+mod mirror;
 mod others;
 mod topics;
 mod values;
@@ -18,9 +19,12 @@ use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::mutant;
 use crate::wire::Str;
+use mirror::MIRROR_CONFIGS;
 use topics::{TOPIC_CONFIGS, TopicConfig};
 use values::Kind;
 
+pub(crate) use mirror::is_mirror_config;
+pub use mirror::is_valid_topic_config;
 pub use topics::broker_synonym;
 pub use values::addresses;
 
@@ -151,7 +155,10 @@ impl Image {
         broker: &NodeConfig,
         topic: &BTreeMap<Str, Str>,
     ) -> Vec<Described> {
-        let all = TOPIC_CONFIGS.iter();
+        let of_mirror = MIRROR_CONFIGS
+            .iter()
+            .filter(|config| topic.contains_key(config.name));
+        let all = TOPIC_CONFIGS.iter().chain(of_mirror);
         all.map(|config| self.topic_config(broker, topic, config))
             .collect()
     }
@@ -357,7 +364,7 @@ fn kind_of(of: ResourceType, name: &str) -> Option<&'static Kind> {
     let topics = TOPIC_CONFIGS.iter();
     match of {
         ResourceType::Topic => topics
-            .clone()
+            .chain(MIRROR_CONFIGS)
             .find(|config| config.name == name)
             .map(|config| &config.kind),
         // Those that stand in for configs of topics, and some of its own.

@@ -15,7 +15,7 @@ pub(crate) struct TopicConfig {
     pub(crate) about: &'static str,
 }
 
-const fn config(
+pub(super) const fn config(
     name: &'static str,
     kind: Kind,
     default: &'static str,

@@ -24,6 +24,10 @@ impl Appender<'_> {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
+        if turn.image.is_mirror(&partition.topic) {
+            // The transaction has written nothing here, and its marker would take an offset of the source.
+            return Ok(log.end());
+        }
         // On a full disk, a marker may use the reserved space.
         if !partition.takes_urgent() {
             return Err(ErrorCode::KafkaStorageError);

@@ -1,6 +1,7 @@
 //! Appends batches to a log. The core assigns offsets and file positions, and the driver writes the bytes.
 
 mod markers;
+mod mirror;
 mod pipelines;
 mod unknown_producers;
 mod validation;

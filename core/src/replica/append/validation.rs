@@ -7,6 +7,7 @@
 //! | The broker is not shutting down. | `NOT_LEADER_OR_FOLLOWER` |
 //! | The topic is not internal. | `INVALID_TOPIC_EXCEPTION` |
 //! | The replica is a leader that serves clients. | See [`Partition::unavailable`]. |
+//! | The topic is not a mirror. | `POLICY_VIOLATION` |
 //! | The replica is not suspended. | `KAFKA_STORAGE_ERROR` |
 //! | The batch fits `max.message.bytes`. | `MESSAGE_TOO_LARGE` |
 //! | The records meet the topic's key and timestamp rules. | See [`Settings::refusal`](crate::replica::Settings::refusal). |
@@ -212,6 +213,9 @@ fn validate<'a>(
         return Err(ErrorCode::InvalidTopic.into());
     }
     let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
+    if turn.image.is_mirror(&partition.topic) {
+        return Err(ErrorCode::PolicyViolation.into());
+    }
     if partition.is_suspended() {
         return Err(ErrorCode::KafkaStorageError.into());
     }

@@ -265,6 +265,7 @@ impl Replicas {
         let settings = Settings::of(topic, image, turn.config);
         report_demands(turn, topic_id, name, Some(before), Some(&settings));
         for id in Vec::from_iter(self.table.logs_of(topic_id)) {
+            self.table.appender(id).abort_copied_transactions(turn);
             let partition = self.table.partition_mut(id);
             partition.settings = Settings {
                 min_insync_replicas: min_insync_replicas(

@@ -12,6 +12,7 @@ use crate::effect::{Effect, SegmentOp};
 use crate::error::Lack;
 use crate::ids::{Gen, LogId, Offset, SegmentId};
 use crate::log::{Aborted, Compaction, Segment};
+use crate::mirror::WAY_BACK;
 use crate::mutant;
 use crate::note::Note;
 use crate::probe;
@@ -145,6 +146,16 @@ impl LogFiles<'_> {
 /// Returns the compaction that is due for this log, if any.
 fn due(turn: &Turn<'_>, partition: &mut Partition) -> Option<Compaction> {
     let rules = partition.settings.compaction?;
+    // The way back would need a transaction for each offset that compaction removes.
+    if turn
+        .image
+        .topics
+        .get(&partition.topic)?
+        .configs
+        .contains_key(WAY_BACK)
+    {
+        return None;
+    }
     // A log on a full disk is still compacted, because that may free space.
     if partition.indexing || !matches!(partition.suspension(), None | Some(Lack::Room)) {
         return None;

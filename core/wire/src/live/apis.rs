@@ -774,4 +774,12 @@ pub const APIS: &[ApiSpec] = &[
         flexible_from: Some(0),
         unstable_latest: false,
     },
+    ApiSpec {
+        key: 9005,
+        name: "MirrorAppend",
+        min: 0,
+        max: 0,
+        flexible_from: Some(0),
+        unstable_latest: false,
+    },
 ];

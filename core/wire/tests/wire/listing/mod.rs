@@ -183,6 +183,8 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<live::LogCheckpoint>();
     visit.visit::<live::MetadataRequest>();
     visit.visit::<live::MetadataResponse>();
+    visit.visit::<live::MirrorAppendRequest>();
+    visit.visit::<live::MirrorAppendResponse>();
     visit.visit::<live::OffsetCommitKey>();
     visit.visit::<live::OffsetCommitRequest>();
     visit.visit::<live::OffsetCommitResponse>();

@@ -1,0 +1,1 @@
+"""Mirrors, moves and backups on real processes, beside Apache Kafka."""

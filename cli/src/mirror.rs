@@ -1,0 +1,242 @@
+//! `highwater mirror`: the commands around the copier of `highwater-client`.
+
+pub(crate) mod access;
+mod check;
+mod metrics;
+mod promote;
+pub(crate) mod selection;
+mod status;
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use clap::{Args, Subcommand};
+use highwater_client::Config;
+use highwater_client::mirror::{self, Cluster, Mirror, Options, WayBack};
+use highwater_io_real::process;
+
+use crate::out::{Failure, escape};
+use crate::reach::Reach;
+use crate::time;
+use selection::Selection;
+
+/// How long the same message is not printed again, and how many messages are remembered for that.
+const REPEAT_AFTER: Duration = Duration::from_secs(60);
+const MAX_REMEMBERED: usize = 1000;
+
+#[derive(Args, Debug)]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Args, Debug)]
+struct Source {
+    /// The source cluster's bootstrap brokers.
+    #[arg(long, value_name = "HOST:PORT,...")]
+    source: String,
+    /// As --command-config, for the source.
+    #[arg(long, value_name = "FILE")]
+    source_config: Option<PathBuf>,
+}
+
+impl Source {
+    fn config(&self, reach: &Reach) -> Result<Config, Failure> {
+        reach
+            .other_cluster(&self.source, self.source_config.clone())
+            .config()
+    }
+}
+
+#[derive(Args, Debug)]
+struct Link {
+    #[command(flatten)]
+    source: Source,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+impl Link {
+    fn options(&self, reach: &Reach) -> Result<Options, Failure> {
+        Ok(Options {
+            source: self.source.config(reach)?,
+            destination: reach.config()?,
+            topics: self.selection.topics(),
+            groups: self.selection.groups(),
+            prefix: String::new(),
+            replicas: -1,
+            interval: Duration::from_secs(5),
+            fetch_bytes: Cluster::FETCH_BYTES,
+            report: reporter(),
+        })
+    }
+
+    fn open(&self, reach: &Reach) -> Result<Mirror, Failure> {
+        Ok(Mirror::new(&self.options(reach)?)?)
+    }
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// List what in the source would not work in Highwater, or is not copied. Exits with 1 if something prevents a move.
+    Check(Link),
+    /// Copy topics and group offsets into read-only mirrors, until Ctrl-C or SIGTERM.
+    Run {
+        #[command(flatten)]
+        link: Link,
+        /// The replication factor of new mirrors [default: the broker's default.replication.factor].
+        #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+        replicas: Option<i16>,
+        /// How often to copy group offsets and configs, and to look for new topics.
+        #[arg(long, value_name = "DURATION", value_parser = period, default_value = "5s")]
+        interval: Duration,
+        /// Serve the lag as Prometheus metrics at this address.
+        #[arg(long, value_name = "HOST:PORT")]
+        metrics: Option<String>,
+    },
+    /// Show each topic's state, and its lag in records and seconds. Exits with 1 if a mirror has stopped.
+    Status {
+        #[command(flatten)]
+        link: Link,
+        /// Show each partition.
+        #[arg(long)]
+        partitions: bool,
+    },
+    /// Compare the committed records of both sides. Exits with 1 if they differ.
+    Verify(Link),
+    /// Add the source's ACLs to this cluster.
+    CopyAcls(Source),
+    /// Set the source's quotas in this cluster.
+    CopyQuotas(Source),
+    /// Make mirrors writable. Refuses while anything is missing, or the source is still written to.
+    Promote(promote::Promote),
+    /// Copy what was written since the promotion back to the source, at equal offsets, until Ctrl-C or SIGTERM.
+    Back {
+        #[command(flatten)]
+        link: Link,
+        /// Copy the rest and exit. Refuses while this cluster's topics are still written to.
+        #[arg(long)]
+        finish: bool,
+        /// With --finish: how long nothing may be written or committed.
+        #[arg(long, value_name = "DURATION", value_parser = period, default_value = "10s", requires = "finish")]
+        quiet_period: Duration,
+    },
+    /// Close the way back of promoted topics, so that retention and compaction resume.
+    Release(selection::Topics),
+}
+
+fn period(text: &str) -> Result<Duration, String> {
+    let period = time::duration(text)?;
+    let allowed = Duration::from_millis(100)..=Duration::from_secs(3600);
+    allowed
+        .contains(&period)
+        .then_some(period)
+        .ok_or_else(|| "must be from 100ms to 1h".to_owned())
+}
+
+impl From<mirror::Error> for Failure {
+    fn from(error: mirror::Error) -> Self {
+        Self::Said(error.to_string())
+    }
+}
+
+/// Prints a line of progress to stderr.
+pub(crate) fn progress(text: &str) {
+    // A closed stderr must not stop the command.
+    let _ = writeln!(
+        std::io::stderr(),
+        "{} {}",
+        time::moment(time::now()),
+        escape(text)
+    );
+}
+
+fn reporter() -> Arc<dyn Fn(&str) + Send + Sync> {
+    let printed = Mutex::new(BTreeMap::<String, Instant>::new());
+    Arc::new(move |text| {
+        let mut printed = printed.lock().expect("printing does not panic");
+        if printed
+            .get(text)
+            .is_none_or(|at| at.elapsed() >= REPEAT_AFTER)
+        {
+            if printed.len() == MAX_REMEMBERED {
+                printed.clear();
+            }
+            printed.insert(text.to_owned(), Instant::now());
+            progress(text);
+        }
+    })
+}
+
+async fn until_terminated<T>(
+    copier: impl Future<Output = mirror::Result<T>>,
+) -> Result<(), Failure> {
+    tokio::select! {
+        biased;
+        () = process::terminated() => Ok(()),
+        result = Box::pin(copier) => Ok(result.map(drop)?),
+    }
+}
+
+pub(crate) async fn mirror(Arguments { command, reach }: Arguments) -> Result<(), Failure> {
+    let out = &mut reach.out();
+    let result = match command {
+        Command::Check(link) => check::check(&link.options(&reach)?, out).await,
+        Command::Run {
+            link,
+            replicas,
+            interval,
+            metrics,
+        } => {
+            let options = Options {
+                replicas: replicas.unwrap_or(-1),
+                interval,
+                ..link.options(&reach)?
+            };
+            let page = metrics::serve(metrics.as_deref()).await?;
+            until_terminated(mirror::run(&options, &|status| page.update(status))).await
+        }
+        Command::Status { link, partitions } => {
+            status::status(link.open(&reach)?, partitions, out).await
+        }
+        Command::Verify(link) => status::verify(link.open(&reach)?, out).await,
+        Command::CopyAcls(source) => {
+            access::copy_acls(
+                &mut source.config(&reach)?.client()?,
+                &mut reach.client()?,
+                out,
+            )
+            .await
+        }
+        Command::CopyQuotas(source) => {
+            access::copy_quotas(
+                &mut source.config(&reach)?.client()?,
+                &mut reach.client()?,
+                out,
+            )
+            .await
+        }
+        Command::Promote(command) => promote::promote(&reach, command, out).await,
+        Command::Back {
+            link,
+            finish,
+            quiet_period,
+        } => {
+            let mut way = WayBack::new(&link.options(&reach)?).await?;
+            match finish {
+                true => promote::finish_way_back(way, quiet_period, out).await,
+                false => {
+                    until_terminated(async { way.run().await.map_err(promote::with_advice) }).await
+                }
+            }
+        }
+        Command::Release(topics) => promote::release(&reach, &topics, out).await,
+    };
+    let flushed = out.flush();
+    result.and(flushed)
+}

@@ -1,0 +1,206 @@
+//! Copies ACLs and quotas. The structs are also a part of the backup format.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::{Client, Whom};
+use highwater_core::ErrorCode;
+use highwater_core::wire::generated::alter_client_quotas_request::{EntityData, EntryData, OpData};
+use highwater_core::wire::generated::create_acls_request::AclCreation;
+use highwater_core::wire::generated::{
+    AlterClientQuotasRequest, CreateAclsRequest, DescribeAclsRequest, DescribeClientQuotasRequest,
+};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::out::{Failure, Out, warn};
+
+const ROWS_PER_REQUEST: usize = 500;
+const ANY: i8 = 1;
+const CLUSTER_RESOURCE: i8 = 4;
+
+/// The numbers are those of Kafka's protocol.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct Acl {
+    permission: i8,
+    resource_type: i8,
+    resource: String,
+    pattern: i8,
+    principal: String,
+    host: String,
+    operation: i8,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Quota {
+    /// `None` stands for the default of an entity type.
+    entity: BTreeMap<String, Option<String>>,
+    values: BTreeMap<String, f64>,
+}
+
+/// Returns all ACLs. A cluster without an authorizer has none.
+pub(crate) async fn read_acls(client: &mut Client) -> Result<BTreeSet<Acl>, Failure> {
+    let request = DescribeAclsRequest {
+        resource_type_filter: ANY,
+        resource_name_filter: None,
+        pattern_type_filter: ANY,
+        principal_filter: None,
+        host_filter: None,
+        operation: ANY,
+        permission_type: ANY,
+    };
+    let resources = match client
+        .ask(Whom::Anyone, "list ACLs", &request, |response| {
+            (response.error_code, response.error_message.clone())
+        })
+        .await
+    {
+        Err(error) if error.code() == Some(ErrorCode::SecurityDisabled.code()) => Vec::new(),
+        response => response?.resources,
+    };
+    let acls = resources.iter().flat_map(|resource| {
+        resource.acls.iter().map(|acl| Acl {
+            permission: acl.permission_type,
+            resource_type: resource.resource_type,
+            resource: resource.resource_name.to_string(),
+            pattern: resource.pattern_type,
+            principal: acl.principal.to_string(),
+            host: acl.host.to_string(),
+            operation: acl.operation,
+        })
+    });
+    Ok(acls.collect())
+}
+
+pub(crate) async fn write_acls(client: &mut Client, acls: &BTreeSet<Acl>) -> Result<(), Failure> {
+    // Denials come first, so that an interruption allows nothing extra. The cluster's ACLs come last, because they can lock this user out.
+    let (cluster, others): (Vec<_>, Vec<_>) = acls
+        .iter()
+        .partition(|acl| acl.resource_type == CLUSTER_RESOURCE);
+    for acls in others
+        .chunks(ROWS_PER_REQUEST)
+        .chain(cluster.chunks(ROWS_PER_REQUEST))
+    {
+        let creations = acls.iter().map(|acl| AclCreation {
+            resource_type: acl.resource_type,
+            resource_name: acl.resource.as_str().into(),
+            resource_pattern_type: acl.pattern,
+            principal: acl.principal.as_str().into(),
+            host: acl.host.as_str().into(),
+            operation: acl.operation,
+            permission_type: acl.permission,
+        });
+        client
+            .ask(
+                Whom::Anyone,
+                "add ACLs",
+                &CreateAclsRequest {
+                    creations: creations.collect(),
+                },
+                |response| {
+                    let failed = response.results.iter().find(|row| row.error_code != 0);
+                    failed.map_or((0, None), |row| (row.error_code, row.error_message.clone()))
+                },
+            )
+            .await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn read_quotas(client: &mut Client) -> Result<Vec<Quota>, Failure> {
+    let request = DescribeClientQuotasRequest::default();
+    let response = client
+        .ask(Whom::Anyone, "list quotas", &request, |response| {
+            (response.error_code, response.error_message.clone())
+        })
+        .await?;
+    let quotas = response.entries.into_iter().flatten().map(|entry| Quota {
+        entity: entry
+            .entity
+            .iter()
+            .map(|part| {
+                (
+                    part.entity_type.to_string(),
+                    part.entity_name.as_deref().map(str::to_owned),
+                )
+            })
+            .collect(),
+        values: entry
+            .values
+            .iter()
+            .map(|one| (one.key.to_string(), one.value.value()))
+            .collect(),
+    });
+    Ok(quotas.collect())
+}
+
+pub(crate) async fn write_quotas(client: &mut Client, quotas: &[Quota]) -> Result<(), Failure> {
+    for quotas in quotas.chunks(ROWS_PER_REQUEST) {
+        let entries = quotas.iter().map(|quota| EntryData {
+            entity: quota
+                .entity
+                .iter()
+                .map(|(kind, name)| EntityData {
+                    entity_type: kind.as_str().into(),
+                    entity_name: name.as_deref().map(Into::into),
+                })
+                .collect(),
+            ops: quota
+                .values
+                .iter()
+                .map(|(key, &value)| OpData {
+                    key: key.as_str().into(),
+                    value: value.into(),
+                    remove: false,
+                })
+                .collect(),
+        });
+        client
+            .ask(
+                Whom::Anyone,
+                "set quotas",
+                &AlterClientQuotasRequest {
+                    entries: entries.collect(),
+                    validate_only: false,
+                },
+                |response| {
+                    let failed = response.entries.iter().find(|row| row.error_code != 0);
+                    failed.map_or((0, None), |row| (row.error_code, row.error_message.clone()))
+                },
+            )
+            .await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn copy_acls(
+    source: &mut Client,
+    destination: &mut Client,
+    out: &mut Out,
+) -> Result<(), Failure> {
+    let (wanted, present) = (read_acls(source).await?, read_acls(destination).await?);
+    let (missing, extra) = (&wanted - &present, &present - &wanted);
+    write_acls(destination, &missing).await?;
+    for acl in &extra {
+        warn(&format!(
+            "this cluster keeps an ACL for {} on {} that the source does not have",
+            acl.principal, acl.resource
+        ));
+    }
+    out.say(
+        &format!("added {} ACLs", missing.len()),
+        &json!({"added": missing.len(), "only_here": extra.len()}),
+    )
+}
+
+pub(super) async fn copy_quotas(
+    source: &mut Client,
+    destination: &mut Client,
+    out: &mut Out,
+) -> Result<(), Failure> {
+    let quotas = read_quotas(source).await?;
+    write_quotas(destination, &quotas).await?;
+    out.say(
+        &format!("set the quotas of {} entities", quotas.len()),
+        &json!({"entities": quotas.len()}),
+    )
+}

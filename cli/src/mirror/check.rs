@@ -1,0 +1,212 @@
+//! `highwater mirror check`: what in a cluster would not work in Highwater, or is not copied. It contacts only the source.
+
+use highwater_client::mirror::{Cluster, Edge, Options};
+use highwater_client::{Whom, mirror_retry};
+use highwater_core::live::is_valid_topic_config;
+use highwater_core::wire::generated::DescribeUserScramCredentialsRequest;
+use serde_json::{Value, json};
+
+use super::{access, selection};
+use crate::ops::configs::{self, Kind};
+use crate::out::{Failure, Out};
+
+/// Broker settings that name Java classes.
+const PLUGINS: [&str; 6] = [
+    "alter.config.policy.class.name",
+    "authorizer.class.name",
+    "client.quota.callback.class",
+    "create.topic.policy.class.name",
+    "principal.builder.class",
+    "sasl.server.callback.handler.class",
+];
+
+/// The position of the format version in a batch.
+const MAGIC_AT: usize = 16;
+
+#[derive(Default)]
+struct Findings(Vec<Value>);
+
+impl Findings {
+    fn add(&mut self, level: &str, subject: impl ToString, finding: impl ToString) {
+        self.0.push(
+            json!({"level": level, "subject": subject.to_string(), "finding": finding.to_string()}),
+        );
+    }
+
+    /// Returns what was read, or notes that it is unknown.
+    fn known<T>(
+        &mut self,
+        level: &str,
+        subject: &str,
+        read: Result<T, impl Into<Failure>>,
+    ) -> Option<T> {
+        let read = read.map_err(Into::into);
+        if let Err(Failure::Said(why)) = &read {
+            self.add(level, subject, format!("cannot be checked: {why}"));
+        }
+        read.ok()
+    }
+}
+
+pub(super) async fn check(options: &Options, out: &mut Out) -> Result<(), Failure> {
+    let (source, found) = (
+        &mut Cluster::new(&options.source, "the source", "")?,
+        &mut Findings::default(),
+    );
+    mirror_retry!(source.retry_timeout(), source.refresh().await)?;
+    let topics = check_topics(source, options, found).await;
+    found.known("error", "topics", topics);
+    let groups = mirror_retry!(source.retry_timeout(), {
+        source.refresh().await?;
+        source
+            .all_group_offsets(options.groups.as_ref(), &options.topics)
+            .await?;
+        source.list_groups(options.groups.as_ref()).await
+    });
+    for (name, _) in found
+        .known("error", "groups", groups)
+        .iter()
+        .flatten()
+        .filter(|(_, group)| group.protocol_type == "share")
+    {
+        found.add("warning", format!("group {name}"), "a share group's state and configs are not copied; let it finish its records before the move");
+    }
+    found.known("error", "transactions", source.open_transactions().await);
+    check_security(source, found).await;
+    match found.0.is_empty() && !out.is_json() {
+        true => out.text("found nothing that prevents a move")?,
+        false => out.rows(&["level", "subject", "finding"], &found.0)?,
+    }
+    match found.0.iter().any(|row| row["level"] == "error") {
+        true => Err(Failure::Told),
+        false => Ok(()),
+    }
+}
+
+async fn check_topics(
+    source: &mut Cluster,
+    options: &Options,
+    found: &mut Findings,
+) -> Result<(), Failure> {
+    let topics = source.selected(&options.topics);
+    if topics.is_empty() {
+        found.add("error", "topics", "no topic matches");
+    }
+    if let Some(warning) = selection::hidden_topics(&mut source.client).await {
+        found.add("warning", "topics", warning);
+    }
+    for (topic, configs) in source.configs(&topics).await? {
+        for (name, value) in configs.left_out() {
+            let why = if is_valid_topic_config(&name, &value) {
+                "is not copied; set it on the mirror if you need it"
+            } else {
+                "is not supported, and is left out"
+            };
+            found.add("warning", &topic, format!("{name}={value} {why}"));
+        }
+        if configs.get("message.timestamp.type") == Some("LogAppendTime") {
+            found.add(
+                "warning",
+                &topic,
+                "with LogAppendTime, records get new timestamps on the way back",
+            );
+        }
+        if configs.get("unclean.leader.election.enable") == Some("true") {
+            found.add(
+                "warning",
+                &topic,
+                "an unclean election that loses copied records stops the mirror",
+            );
+        }
+    }
+    let starts = source.offsets(&source.places(&topics), Edge::Start).await?;
+    for (place, magic) in source
+        .peek(starts, |_, bytes| bytes.get(MAGIC_AT).copied())
+        .await
+    {
+        if let Some(Some(magic @ 0..2)) = found.known("error", &place.to_string(), magic) {
+            found.add(
+                "error",
+                place,
+                format!(
+                    "the oldest records have message format v{magic}, which Highwater cannot store"
+                ),
+            );
+        }
+    }
+    Ok(())
+}
+
+async fn check_security(source: &mut Cluster, found: &mut Findings) {
+    let client = &mut source.client;
+    let request = DescribeUserScramCredentialsRequest { users: None };
+    let users = client
+        .ask(Whom::Anyone, "list users", &request, |response| {
+            (response.error_code, None)
+        })
+        .await;
+    for user in found
+        .known("warning", "users", users)
+        .iter()
+        .flat_map(|response| &response.results)
+    {
+        found.add(
+            "warning",
+            format!("user {}", user.user),
+            "SCRAM credentials cannot be read; create the user with `highwater users`",
+        );
+    }
+    let acls = found
+        .known("warning", "acls", access::read_acls(client).await)
+        .map(|all| all.len());
+    let quotas = found
+        .known("warning", "quotas", access::read_quotas(client).await)
+        .map(|all| all.len());
+    for (subject, count) in [("acls", acls), ("quotas", quotas)] {
+        if let Some(count @ 1..) = count {
+            found.add(
+                "note",
+                subject,
+                format!("the source has {count}; copy them with `highwater mirror copy-{subject}`"),
+            );
+        }
+    }
+    let settings = async {
+        let broker = client.brokers().await?.first().copied().unwrap_or_default();
+        configs::read(client, Kind::Broker, &broker.to_string(), false).await
+    };
+    for setting in found
+        .known("warning", "brokers", settings.await)
+        .iter()
+        .flatten()
+        .filter(|one| one.source != "default")
+    {
+        let (name, value) = (
+            setting.name.as_str(),
+            setting.value.as_deref().unwrap_or_default(),
+        );
+        if PLUGINS.iter().any(|plugin| name.ends_with(plugin))
+            && !(value.is_empty()
+                || value.starts_with("org.apache.kafka.")
+                || value.starts_with("kafka."))
+        {
+            found.add(
+                "warning",
+                "brokers",
+                format!("{name}={value}: Highwater cannot load Java plugins"),
+            );
+        } else if name.ends_with("sasl.enabled.mechanisms") && value.contains("GSSAPI") {
+            found.add(
+                "warning",
+                "brokers",
+                "Highwater does not support Kerberos (GSSAPI)",
+            );
+        } else if name == "delegation.token.secret.key" {
+            found.add(
+                "warning",
+                "brokers",
+                "Highwater does not support delegation tokens",
+            );
+        }
+    }
+}

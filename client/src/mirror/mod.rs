@@ -1,0 +1,90 @@
+//! Copies topics between clusters at equal offsets. Unstable: only the `highwater` command and the simulator use it.
+//!
+//! `docs/internals/mirroring.md` explains the design. All state is in the two clusters, so a copier may be killed or run twice.
+#![allow(
+    missing_docs,
+    reason = "hidden, and not a part of the library's interface"
+)]
+
+mod back;
+mod cluster;
+mod compare;
+mod configs;
+mod copier;
+mod cut;
+mod destination;
+mod error;
+mod groups;
+mod promote;
+mod quiet;
+mod records;
+mod source;
+mod status;
+mod survey;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use back::WayBack;
+pub use cluster::{Cluster, Edge, Offsets, Place};
+pub use compare::Comparison;
+pub use configs::{Configs, TopicConfigs};
+pub use copier::run;
+pub use cut::Cut;
+pub use destination::Append;
+pub use error::{Error, Kind, Result};
+pub use groups::{GroupOffsets, Groups};
+pub use promote::Promotion;
+pub use source::{Chunk, Position, headers};
+pub use status::{Lag, PartitionStatus, TopicStatus};
+pub use survey::{State, Survey};
+
+use crate::Config;
+
+/// Selects topics or groups by their names in the source.
+pub type Filter = Arc<dyn Fn(&str) -> bool + Send + Sync>;
+
+/// What to copy, from where and to where.
+#[derive(Clone)]
+pub struct Options {
+    pub source: Config,
+    pub destination: Config,
+    pub topics: Filter,
+    /// `None` copies no group offsets.
+    pub groups: Option<Filter>,
+    /// Precedes the names of topics and groups in the destination.
+    pub prefix: String,
+    /// The replication factor of new mirrors, or -1 for the destination's default.
+    pub replicas: i16,
+    /// The time between cuts, and between searches for new topics.
+    pub interval: Duration,
+    /// The limit on the bytes of one round of fetches. Each leader may exceed it by one batch.
+    pub fetch_bytes: i32,
+    /// Receives progress and problems, as sentences for the operator.
+    pub report: Arc<dyn Fn(&str) + Send + Sync>,
+}
+
+/// Connections to both clusters.
+pub struct Mirror {
+    pub source: Cluster,
+    pub destination: Cluster,
+    options: Options,
+}
+
+impl Mirror {
+    pub fn new(options: &Options) -> Result<Self> {
+        let mut source = Cluster::new(&options.source, "the source", "")?;
+        let mut destination =
+            Cluster::new(&options.destination, "the destination", &options.prefix)?;
+        (source.fetch_bytes, destination.fetch_bytes) = (options.fetch_bytes, options.fetch_bytes);
+        Ok(Self {
+            source,
+            destination,
+            options: options.clone(),
+        })
+    }
+
+    fn report(&self, text: impl ToString) {
+        (self.options.report)(&text.to_string());
+    }
+}

@@ -1,0 +1,109 @@
+//! The topic configs of a mirror. Kafka has none of them, so DescribeConfigs lists only those that are set.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+
+use super::topics::{TopicConfig, config};
+use super::values::Kind::{Int, Text};
+use super::{Image, ResourceType, check_config, trimmed};
+use crate::config::FlushPolicy;
+use crate::error::{ErrorCode, Reject};
+use crate::mirror::{EPOCH, GAP, MAX_EPOCH, SOURCE, STOPPED, VERIFIED, WAY_BACK};
+use crate::names::is_internal;
+use crate::wire::Str;
+
+/// The feature level from which a topic can be a mirror. An older broker would let producers write to it.
+const MIRROR_METADATA_VERSION: i16 = 4;
+
+pub(super) const MIRROR_CONFIGS: &[TopicConfig] = &[
+    config(
+        SOURCE,
+        Text,
+        "",
+        &[],
+        "The source of this read-only mirror topic. `highwater mirror promote` removes it.",
+    ),
+    config(
+        EPOCH,
+        Int(0, MAX_EPOCH as i64),
+        "0",
+        &[],
+        "Rises with each attempt to promote this mirror.",
+    ),
+    config(
+        STOPPED,
+        Text,
+        "",
+        &[],
+        "Why the copier has stopped copying this topic.",
+    ),
+    config(
+        GAP,
+        Text,
+        "",
+        &[],
+        "Changes when the copier passes offsets that the source has compacted.",
+    ),
+    config(
+        VERIFIED,
+        Text,
+        "",
+        &[],
+        "The last value of mirror.gap after which the mirror was compared with its source.",
+    ),
+    config(
+        WAY_BACK,
+        Text,
+        "",
+        &[],
+        "The former source of this topic. Retention and compaction are suspended until `highwater mirror release`.",
+    ),
+];
+
+/// Returns true if a topic can have this config with this value. Unstable.
+pub fn is_valid_topic_config(name: &str, value: &str) -> bool {
+    check_config(ResourceType::Topic, name, value, FlushPolicy::Sync).is_ok()
+}
+
+pub(crate) fn is_mirror_config(name: &str) -> bool {
+    MIRROR_CONFIGS.iter().any(|config| config.name == name)
+}
+
+impl Image {
+    /// Returns true if a topic is a mirror that has not been promoted.
+    pub(crate) fn is_mirror(&self, topic: &Str) -> bool {
+        self.topics
+            .get(topic)
+            .is_some_and(|topic| topic.configs.contains_key(SOURCE))
+    }
+
+    /// Checks the configs that a new or existing topic is to have. `sets_epoch` says that the request names `mirror.epoch`.
+    pub(crate) fn check_mirror_configs(
+        &self,
+        topic: &Str,
+        after: &BTreeMap<Str, Str>,
+        sets_epoch: bool,
+    ) -> Result<(), Reject> {
+        let Some(name) = after.keys().find(|name| is_mirror_config(name)) else {
+            return Ok(());
+        };
+        let epoch = |configs| trimmed(configs, EPOCH).and_then(|epoch| epoch.parse::<i32>().ok());
+        let why = match self.topics.get(topic).map(|topic| &topic.configs) {
+            _ if self.metadata_version() < MIRROR_METADATA_VERSION => {
+                format!(
+                    "{name} needs feature level {MIRROR_METADATA_VERSION}: run `highwater cluster upgrade`"
+                )
+            }
+            _ if is_internal(topic) => format!("an internal topic cannot have {name}"),
+            _ if !after.contains_key(SOURCE) => return Ok(()),
+            Some(before) if before.get(SOURCE) != after.get(SOURCE) => {
+                format!("{SOURCE} can be set only when the topic is created")
+            }
+            Some(before) if sets_epoch && epoch(after) <= epoch(before) => {
+                format!("{EPOCH} can only rise")
+            }
+            _ => return Ok(()),
+        };
+        Err(Reject::new(ErrorCode::InvalidConfig, why))
+    }
+}
