@@ -35,7 +35,7 @@ pub const COPIED_PRODUCER: i64 = 1 << 62;
 pub const MAX_EPOCH: i32 = 1 << 20;
 
 /// The highest end offset of a mirror. It limits the number of holes that a request can cause.
-const MAX_OFFSET: Offset = 1 << 48;
+const MAX_OFFSET: Offset = 1 << 43;
 
 /// The most offsets in one hole.
 pub const MAX_HOLE: Offset = i32::MAX as Offset;

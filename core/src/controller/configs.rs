@@ -14,7 +14,6 @@ use crate::image::{
     Image, LONGEST, ResourceType, check_config, check_together, has_nul, is_mirror_config,
     list_default, refusal,
 };
-use crate::mirror;
 use crate::wire::Str;
 use crate::wire::live::ConfigRecord;
 
@@ -83,7 +82,7 @@ pub(crate) fn plan_configs(
         .get(resource.1)
         .filter(|_| kind == ResourceType::Topic)
     {
-        image.check_mirror_configs(resource.1, &after, named.contains(mirror::EPOCH))?;
+        image.check_mirror_configs(resource.1, &after, &named)?;
         records.extend(
             plan_tiering(image, config, (resource.1, topic.id), &after)?.map(Record::RemoteTopic),
         );

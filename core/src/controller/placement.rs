@@ -86,7 +86,7 @@ pub(crate) fn plan_topic(
         .try_for_each(|check| check)
         .and_then(|()| check_together(ResourceType::Topic, &set))
         .map_err(|why| Reject::new(ErrorCode::InvalidConfig, why))?;
-    image.check_mirror_configs(&topic.name, &set, false)?;
+    image.check_mirror_configs(&topic.name, &set, &Default::default())?;
     let brokers = Brokers::of(image);
     let replicas = place(image, &brokers, turn.config, topic, before)?;
     let id = turn.next_id();

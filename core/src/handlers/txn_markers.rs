@@ -86,7 +86,10 @@ pub(crate) fn write_txn_markers(
             );
             if let Some((leader, _)) = partition
                 .leading()
-                .filter(|_| reports_positions && end.committed)
+                // A mirror appends no marker.
+                .filter(|_| {
+                    reports_positions && end.committed && !turn.image.is_mirror(&partition.topic)
+                })
             {
                 (result.topic_id, result.marker_offset, result.leader_epoch) =
                     (partition.topic_id, upto - 1, leader.epoch);

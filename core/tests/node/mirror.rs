@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use highwater_core::live::{Body, Reply, Response};
-use highwater_core::mirror::{COPIED_PRODUCER, EPOCH, SOURCE, copied_offset_epoch};
+use highwater_core::mirror::{COPIED_PRODUCER, EPOCH, GAP, SOURCE, STOPPED, copied_offset_epoch};
 use highwater_core::records::build::{NewRecord, transactional, with_header};
 use highwater_core::records::{HEADER_LEN, Header};
 use highwater_core::wire::live::incremental_alter_configs_request::{
@@ -67,11 +67,19 @@ fn append(alone: &mut Alone, expected_end: Offset, batches: Bytes) -> Result<Vec
 }
 
 fn alter(alone: &mut Alone, name: &str, value: Option<&str>) -> bool {
-    let configs = vec![AlterableConfig {
+    alter_all(alone, &[name], value)
+}
+
+fn promote(alone: &mut Alone) -> bool {
+    alter_all(alone, &[SOURCE, EPOCH, STOPPED, GAP], None)
+}
+
+fn alter_all(alone: &mut Alone, names: &[&str], value: Option<&str>) -> bool {
+    let configs = Vec::from_iter(names.iter().map(|&name| AlterableConfig {
         name: name.into(),
         config_operation: value.is_none().into(),
         value: value.map(Into::into),
-    }];
+    }));
     let resources = vec![AlterConfigsResource {
         resource_type: 2,
         resource_name: "t".into(),
@@ -165,7 +173,8 @@ fn a_promotion_aborts_copied_transactions_and_is_final() {
         (0, 0, 1),
         "replacing all configs does not promote"
     );
-    assert!(alter(alone, SOURCE, None) && !alter(alone, SOURCE, Some("cluster/topic")));
+    assert!(!alter(alone, SOURCE, None));
+    assert!(promote(alone) && !alter(alone, SOURCE, Some("cluster/topic")));
     assert_eq!(
         append(alone, 2, batch.placed(2, 0)),
         Err(ErrorCode::PolicyViolation.code())
@@ -195,7 +204,7 @@ fn a_delayed_copy_of_an_offset_replaces_nothing_newer() {
         [true, true, true, false, true, false]
     );
     assert!(alter(alone, EPOCH, Some("1")) && !alter(alone, EPOCH, Some("1")));
-    assert!(alter(alone, SOURCE, None) && !commit(alone, "other", later));
+    assert!(promote(alone) && !commit(alone, "other", later));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The topic configs of a mirror. Kafka has none of them, so DescribeConfigs lists only those that are set.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 
 use super::topics::{TopicConfig, config};
@@ -77,13 +77,23 @@ impl Image {
             .is_some_and(|topic| topic.configs.contains_key(SOURCE))
     }
 
-    /// Checks the configs that a new or existing topic is to have. `sets_epoch` says that the request names `mirror.epoch`.
+    /// Checks the configs that a new or existing topic is to have. `named` has those that the request changes.
     pub(crate) fn check_mirror_configs(
         &self,
         topic: &Str,
         after: &BTreeMap<Str, Str>,
-        sets_epoch: bool,
+        named: &BTreeSet<Str>,
     ) -> Result<(), Reject> {
+        // A tool that removes the configs which it does not know must not promote a mirror. It would not name those that are unset.
+        if self.is_mirror(topic)
+            && !after.contains_key(SOURCE)
+            && ![EPOCH, STOPPED, GAP]
+                .iter()
+                .all(|name| named.contains(*name))
+        {
+            let why = format!("use `highwater mirror promote` to remove {SOURCE}");
+            return Err(Reject::new(ErrorCode::InvalidConfig, why));
+        }
         let Some(name) = after.keys().find(|name| is_mirror_config(name)) else {
             return Ok(());
         };
@@ -99,7 +109,7 @@ impl Image {
             Some(before) if before.get(SOURCE) != after.get(SOURCE) => {
                 format!("{SOURCE} can be set only when the topic is created")
             }
-            Some(before) if sets_epoch && epoch(after) <= epoch(before) => {
+            Some(before) if named.contains(EPOCH) && epoch(after) <= epoch(before) => {
                 format!("{EPOCH} can only rise")
             }
             _ => return Ok(()),
