@@ -7,6 +7,9 @@ use serde_json::json;
 use super::progress;
 use crate::out::{Failure, Out};
 
+const NOT_A_MIRROR: &str =
+    "it is not copied, because this cluster has a topic of its own with that name";
+
 async fn survey(mirror: &mut Mirror) -> Result<Survey, Failure> {
     let survey = mirror_retry!(mirror.source.retry_timeout(), mirror.survey().await)?;
     match survey.0.is_empty() {
@@ -21,14 +24,27 @@ pub(super) async fn status(
     out: &mut Out,
 ) -> Result<(), Failure> {
     let (survey, mut rows) = (survey(&mut mirror).await?, Vec::new());
+    let mut has_failed = false;
     for topic in mirror.status(&survey).await {
+        let is_ahead = topic
+            .partitions
+            .iter()
+            .any(|one| one.end.is_some() && one.copied > one.end);
+        has_failed |= is_ahead || matches!(topic.state, State::Stopped(_));
+        let problem = match &topic.state {
+            _ if is_ahead => {
+                Some("the copy is ahead of its original; run `highwater mirror verify`")
+            }
+            State::Independent => Some(NOT_A_MIRROR),
+            state => state.problem(),
+        };
         let row = |lag: Lag| {
             json!({
                 "topic": topic.topic.as_str(),
                 "state": topic.state.name(),
                 "lag_records": lag.records,
                 "lag_seconds": lag.ms.map(|ms| ms as f64 / 1000.0),
-                "problem": topic.state.problem(),
+                "problem": problem,
             })
         };
         if !by_partition || topic.partitions.is_empty() {
@@ -56,11 +72,7 @@ pub(super) async fn status(
         .concat(),
         &rows,
     )?;
-    match survey
-        .0
-        .values()
-        .any(|pair| matches!(pair.state, State::Stopped(_)))
-    {
+    match has_failed {
         true => Err(Failure::Told),
         false => Ok(()),
     }
@@ -92,6 +104,14 @@ pub(super) async fn verify(mut mirror: Mirror, out: &mut Out) -> Result<(), Fail
                 }
             });
             let mut row = match compared {
+                Ok(found)
+                    if pair.state == State::Independent && found.upto < found.original_end =>
+                {
+                    json!({"result": "different", "problem": NOT_A_MIRROR})
+                }
+                Ok(found) if found.upto <= found.from && found.upto < found.original_end => {
+                    json!({"result": "unknown", "problem": "none of its records is copied yet"})
+                }
                 Ok(found) => json!({
                     "result": if pair.state.problem().is_some() { "stopped" } else { "equal" },
                     "from": found.from,

@@ -6,6 +6,7 @@ use std::process::Command;
 use serde_json::json;
 
 use crate::node::{Node, column};
+use crate::restores::while_stopped;
 
 const QUIET: &str = "--quiet-period 100ms";
 
@@ -58,6 +59,11 @@ fn a_topic_and_its_group_move_and_move_back_at_equal_offsets() {
     assert_eq!(old.ok("consume t -o json"), new.ok("consume t -o json"));
     assert_eq!(old.ok("consume t -g g -n 2"), "a\nb\n");
     old.pipe("produce t", "one\n");
+    new.fails(
+        &format!("mirror promote {link} {QUIET}"),
+        "",
+        "promoted already may lack records",
+    );
     new.pipe("produce t", "other\n");
     new.fails(
         &format!("mirror back {link} --finish {QUIET}"),
@@ -131,4 +137,38 @@ fn a_source_that_lost_records_or_was_recreated_stops_the_copy() {
     new.ok(&format!("mirror promote {link} {QUIET} --force"));
     new.pipe("produce t", "mine\n");
     assert_eq!(new.ok("consume t"), "common\nlost\nmine\n");
+}
+
+#[test]
+fn the_way_back_does_not_finish_after_copied_records_were_replaced() {
+    let (old, new) = (Node::start("replaced-old"), Node::start("replaced-new"));
+    let link = format!("--source {}", old.address);
+    old.pipe("produce t", "first\n");
+    copy(&new, &link, "first");
+    new.ok(&format!("mirror promote {link} {QUIET}"));
+    let new = while_stopped(new, "cp -a data/t-0 backup");
+    new.pipe("produce t", "lost\n");
+    let finish = format!("mirror back {link} --finish {QUIET}");
+    new.ok(&finish);
+    let new = while_stopped(new, "rm -r data/t-0; mv backup data/t-0");
+    new.pipe("produce t", "other\n");
+    new.fails(&finish, "", "t-0 first differs at offset 1");
+}
+
+#[test]
+fn a_topic_that_is_no_mirror_or_has_more_partitions_does_not_pass() {
+    let (old, new) = (Node::start("unlike-old"), Node::start("unlike-new"));
+    let link = format!("--source {}", old.address);
+    new.ok("topics create own");
+    old.pipe("produce own", "missing\n");
+    old.pipe("produce t", "first\n");
+    copy(&new, &link, "first");
+    let verified = new.run(&format!("mirror verify {link}"), "");
+    assert!(verified.code == 1 && verified.stdout.contains("a topic of its own"));
+    new.ok("topics add-partitions t 1");
+    new.fails(
+        &format!("mirror promote {link} {QUIET} --topics t"),
+        "",
+        "more partitions",
+    );
 }

@@ -15,7 +15,7 @@ fn shell(directory: &Path, script: &str) {
 }
 
 /// Stops a node, runs a script beside its data directory, and starts it again.
-fn while_stopped(node: Node, script: &str) -> Node {
+pub(crate) fn while_stopped(node: Node, script: &str) -> Node {
     let directory = node.directory.clone();
     node.stop();
     shell(&directory, script);

@@ -149,6 +149,11 @@ impl Mirror {
         }
         let mirrored = BTreeSet::from_iter(survey.topics(&State::Mirroring));
         if !mirrored.is_empty() {
+            if let Some(name) = survey.topics(&State::Independent).first() {
+                return Err(Error::retriable(format!(
+                    "{name} is not a mirror in the destination: delete it there, or exclude it"
+                )));
+            }
             let others = BTreeSet::from_iter(
                 self.source
                     .topics

@@ -7,12 +7,13 @@ use highwater_core::ErrorCode;
 use highwater_core::mirror::{EPOCH, GAP, SOURCE, STOPPED, VERIFIED, WAY_BACK};
 use highwater_core::wire::Str;
 
+use super::Mirror;
+use super::back::verified::{COPIED, PROMOTED, note};
 use super::cluster::{Cluster, Edge, Offsets, all};
 use super::cut::Cut;
 use super::error::{Error, Kind, Result};
 use super::groups::is_active;
 use super::survey::{Pair, State, Survey};
-use super::{Mirror, back};
 use crate::mirror_retry;
 
 /// The result of the checks before a promotion.
@@ -131,6 +132,15 @@ impl Mirror {
                 _ => {}
             }
         }
+        let mut promoted = survey.topics(&State::Promoted);
+        promoted.retain(|topic| self.source.topics.contains_key(topic));
+        if !promoted.is_empty()
+            && let Err(error) = mirror_retry!(timeout, self.verify_since(COPIED, &promoted).await)
+        {
+            promotion.obstacles.push(format!(
+                "a topic that is promoted already may lack records of its source: {error}"
+            ));
+        }
         let (topics, groups) = (survey.topics(&State::Mirroring), self.group_filter());
         if topics.is_empty() {
             return Ok(());
@@ -206,6 +216,11 @@ impl Mirror {
             .positions(&self.destination.places(&last.topics()))
             .await)?;
         let mut missing = Vec::new();
+        for topic in last.topics() {
+            if self.destination.partition_count(&topic) > self.source.partition_count(&topic) {
+                missing.push(format!("the mirror {topic} has more partitions than its source, so its keys would change partition"));
+            }
+        }
         for (place, end) in self
             .source
             .offsets(&self.source.places(&last.topics()), Edge::LogEnd)
@@ -323,7 +338,8 @@ impl Mirror {
         if keeps_way_back {
             mirror_retry!(self.destination.retry_timeout(), {
                 self.destination.refresh().await?;
-                back::note_verified(&mut self.destination, &promotion.ends).await
+                note(&mut self.destination, PROMOTED, &promotion.ends).await?;
+                note(&mut self.destination, COPIED, &promotion.ends).await
             })?;
         }
         let topics = promotion

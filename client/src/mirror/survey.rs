@@ -165,6 +165,7 @@ impl Mirror {
 
     /// Creates the missing mirrors.
     pub(super) async fn create_mirrors(&mut self, survey: &Survey) -> Result<()> {
+        let mut result = Ok(());
         for topics in survey.topics(&State::Missing).chunks(TOPICS_PER_REQUEST) {
             let mut new = Vec::new();
             for (name, configs) in self.source.configs(topics).await? {
@@ -176,27 +177,30 @@ impl Mirror {
                 );
                 new.push((name.clone(), self.source.partition_count(&name), configs));
             }
-            self.destination.create(&new, self.options.replicas).await?;
+            result = result.and(self.destination.create(&new, self.options.replicas).await);
         }
-        Ok(())
+        result
     }
 
     /// Gives each mirror its source's number of partitions and configs.
     pub(super) async fn update_mirrors(&mut self, survey: &Survey) -> Result<()> {
+        let mut result = Ok(());
         for topics in survey.topics(&State::Mirroring).chunks(TOPICS_PER_REQUEST) {
             let (current, mut changed) = (self.destination.configs(topics).await?, Vec::new());
             for (name, configs) in self.source.configs(topics).await? {
-                self.destination
-                    .grow(&name, self.source.partition_count(&name))
-                    .await?;
+                result = result.and(
+                    self.destination
+                        .grow(&name, self.source.partition_count(&name))
+                        .await,
+                );
                 let changes = current[&name].changes_to(configs.copied());
                 if !changes.is_empty() {
                     changed.push((name.clone(), survey.0[&name].guarded(changes)));
                 }
             }
-            self.destination.alter(&changed).await?;
+            result = result.and(self.destination.alter(&changed).await);
         }
-        Ok(())
+        result
     }
 
     /// Stops a mirror for all copiers, because the evidence in the source can disappear.

@@ -3,6 +3,7 @@
 //! "Source" and "destination" keep their meanings, so records flow from the destination to the source here.
 
 mod steps;
+pub(super) mod verified;
 mod writer;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -16,8 +17,8 @@ use highwater_core::wire::generated::delete_records_request::{
 };
 use highwater_core::{ErrorCode, Offset};
 
-use super::cluster::{Cluster, Edge, Named, Offsets, Place, Row, all, by_topic};
-use super::compare::{Comparison, Rules, compare, differs};
+use super::cluster::{Edge, Named, Offsets, Place, Row, all, by_topic};
+use super::compare::differs;
 use super::configs::TopicConfigs;
 use super::cut::Cut;
 use super::error::{BACKOFF, Error, Kind, Result};
@@ -28,58 +29,12 @@ use super::{Mirror, Options};
 use crate::io::clock;
 use crate::mirror_retry;
 use steps::Step;
+use verified::{COPIED, PROMOTED, note, rules};
 use writer::Transactions;
 
-const NOTES: &str = "back";
 const MAX_BATCH_BYTES: usize = 512 << 10;
 /// The most deleted ranges that one round pads, because each takes a batch in memory.
 const MAX_PADDED: usize = 32;
-
-/// Notes the offsets below which both sides are known to be equal. A copier compares from there on before it writes.
-pub(super) async fn note_verified(destination: &mut Cluster, ends: &Offsets) -> Result<()> {
-    let notes = ends
-        .iter()
-        .map(|(place, end)| (place.clone(), end.to_string()))
-        .collect();
-    destination.write_notes(NOTES, notes).await
-}
-
-fn rules(configs: &TopicConfigs, from: Offset) -> Rules {
-    Rules {
-        from,
-        is_compacted: configs.has_policy("compact"),
-        ignores_timestamps: configs.get("message.timestamp.type") == Some("LogAppendTime"),
-        is_way_back: true,
-    }
-}
-
-impl Mirror {
-    /// Compares a promoted topic with its former source.
-    pub async fn verify_back(&mut self, place: &Place) -> Result<Comparison> {
-        let configs = self.source.configs(std::slice::from_ref(&place.0)).await?;
-        let copied = self.source.offset(place, Edge::HighWatermark).await?;
-        self.compare_back(place, rules(&configs[&place.0], 0), copied)
-            .await
-    }
-
-    async fn compare_back(
-        &mut self,
-        place: &Place,
-        rules: Rules,
-        copied: Offset,
-    ) -> Result<Comparison> {
-        let compared = compare(&mut self.destination, &mut self.source, place, rules).await?;
-        let end = self.destination.offset(place, Edge::HighWatermark).await?;
-        match copied > end && compared.upto >= end {
-            true => Err(differs(
-                place,
-                end,
-                "the source has been written to beyond the destination's end",
-            )),
-            false => Ok(compared),
-        }
-    }
-}
 
 pub struct WayBack {
     mirror: Mirror,
@@ -209,6 +164,8 @@ impl WayBack {
                 clock::sleep(BACKOFF).await;
             }
         }
+        // Either side may have lost records that were copied, and used their offsets again.
+        mirror_retry!(timeout, self.mirror.verify_since(PROMOTED, &topics).await)?;
         let mut left = mirror_retry!(
             timeout,
             self.conclude(&last)
@@ -300,7 +257,7 @@ impl WayBack {
                 .grow(topic, destination.partition_count(topic))
                 .await?;
         }
-        let notes = destination.read_notes(NOTES).await?;
+        let notes = destination.read_notes(COPIED).await?;
         let noted = |place: &Place| notes.get(place).and_then(|note| note.parse().ok());
         let verified = destination.places(&topics).into_iter().map(|place| {
             (
@@ -317,7 +274,7 @@ impl WayBack {
             .retain(|place, _| self.verified.contains_key(place));
         let mut changed = self.verified.clone();
         changed.retain(|place, end| noted(place) != Some(*end));
-        note_verified(destination, &changed).await?;
+        note(destination, COPIED, &changed).await?;
         self.surveyed = Some(clock::mono());
         Ok(())
     }
