@@ -183,6 +183,10 @@ async fn expire(archive: &Archive, age: Duration, out: &mut Out) -> Result<(), F
     // An unreadable manifest ends the command, because any object may belong to it.
     for cut in cuts {
         let manifest = archive.manifest(&cut).await?;
+        // Otherwise an expired cut may be the last one that can be restored.
+        if cut.number == latest {
+            archive.check_present(&manifest).await?;
+        }
         match cut.number < latest && manifest.time_ms < limit {
             true => expired.push(cut),
             false => needed.extend(manifest.extents().map(|extent| extent.object.clone())),

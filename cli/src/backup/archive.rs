@@ -1,7 +1,9 @@
 //! A backup's objects: `cuts/NAME` for each manifest, and `records/NAME/N` for the batches that its run has added.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -45,6 +47,14 @@ impl Location {
                     .display()
             ),
         };
+        if let Some(path) = url.strip_prefix("file://") {
+            // Other users must not read the records, as in a data directory.
+            DirBuilder::new()
+                .recursive(true)
+                .mode(0o750)
+                .create(path)
+                .map_err(|error| failed(&error))?;
+        }
         let mut properties = Properties::default();
         if let Some(path) = &self.store_config {
             let bytes = std::fs::read(path).map_err(|error| failure(path.display(), error))?;
@@ -220,6 +230,30 @@ impl Archive {
             upload.abort().await;
         }
         result.map_err(|error| self.failure(key, error))
+    }
+
+    /// Fails if an object that a cut needs is missing or too short. It only lists the objects.
+    pub(super) async fn check_present(&self, manifest: &Manifest) -> Result<(), Failure> {
+        let runs = BTreeSet::from_iter(
+            manifest
+                .extents()
+                .filter_map(|extent| Some(extent.object.rsplit_once('/')?.0)),
+        );
+        let mut sizes = BTreeMap::new();
+        for run in runs {
+            let objects = self.list(&format!("{run}/")).await?;
+            sizes.extend(objects.into_iter().map(|object| (object.key, object.len)));
+        }
+        let is_missing = |extent: &&Extent| {
+            sizes.get(&extent.object) < Some(&extent.position.saturating_add(extent.len.into()))
+        };
+        match manifest.extents().find(is_missing) {
+            Some(extent) => Err(self.failure(
+                &extent.object,
+                "the object is missing or truncated: run `highwater backup create --full`",
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Deletes manifests, and then the objects that are not `needed`. Returns their size. A run after cut `latest` may be in progress.

@@ -76,6 +76,7 @@ pub(super) async fn create(reach: &Reach, command: &Create, out: &mut Out) -> Re
                 previous.cluster_id, cluster.id
             )));
         }
+        archive.check_present(&previous).await?;
         (manifest.topics, manifest.time_ms) = (previous.topics, previous.time_ms);
     }
     if !command.no_access {
@@ -231,6 +232,12 @@ impl Run {
                 },
             );
         }
+        let left_out = before
+            .keys()
+            .filter(|name| self.cluster.topics.contains_key(name.as_str()));
+        self.manifest.warnings.extend(left_out.map(|name| {
+            format!("{name} is no longer selected, so its records expire with the earlier cuts")
+        }));
         Ok(())
     }
 
@@ -313,6 +320,12 @@ impl Run {
             self.log(place).full_bytes = u64::MAX;
             self.full
                 .insert(place.clone(), (time::now(), chunk.next.checked_in));
+        }
+        if (1..chunk.start).contains(&self.log(place).end) {
+            self.manifest.warnings.insert(format!(
+                "some records of {} were deleted before they were copied",
+                place.0
+            ));
         }
         if chunk.may_lack_tombstones && !self.accepts_gap(place, chunk.next.checked_in) {
             self.restart(

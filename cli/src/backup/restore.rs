@@ -50,7 +50,7 @@ pub(crate) struct Restore {
     #[arg(long, short, value_name = "NAME=VALUE", value_parser = pair)]
     config: Vec<Pair>,
     /// Also add the backup's ACLs.
-    #[arg(long)]
+    #[arg(long, conflicts_with = "prefix")]
     acls: bool,
     /// Also set the backup's quotas.
     #[arg(long)]
@@ -73,6 +73,17 @@ pub(crate) async fn restore(command: Restore) -> Result<(), Failure> {
         timeout,
         create_mirrors(cluster, &manifest, &source, command.replicas.unwrap_or(-1)).await
     )?;
+    // An interrupted restore may have created the topics without these.
+    let configs = Vec::from_iter(
+        command
+            .config
+            .iter()
+            .cloned()
+            .map(|(name, value)| (name, Some(value))),
+    );
+    let topics = manifest.topics.keys().filter(|_| !configs.is_empty());
+    let changes = Vec::from_iter(topics.map(|topic| (Str::from(topic.as_str()), configs.clone())));
+    mirror_retry!(timeout, cluster.alter(&changes).await)?;
     // Before the records, so that no topic is readable without its ACLs.
     if let Some(acls) = manifest.acls.as_ref().filter(|_| command.acls) {
         access::write_acls(&mut cluster.client, acls).await?;
@@ -147,6 +158,9 @@ fn select(command: &Restore, manifest: &mut Manifest) -> Result<(), Failure> {
                     "--{what}: this cut was created with --no-access"
                 )));
             }
+            Some(1..) if what == "acls" && command.prefix.is_some() => warn(
+                "the original topics' ACLs do not cover the prefixed names, which need their own",
+            ),
             Some(1..) if !is_wanted => warn(&format!(
                 "the backup has {what}, which are restored only with --{what}"
             )),
@@ -212,7 +226,7 @@ async fn create_mirrors(
         .find(|(_, configs)| configs.get(SOURCE) != Some(source))
     {
         return Err(Error::fatal(format!(
-            "the topic for {name} exists already: delete it, exclude it, or use another --prefix"
+            "the topic for {name} exists already: exclude it if it is restored, or else delete it or use another --prefix"
         )));
     }
     let new = Vec::from_iter(missing.iter().map(|name| {

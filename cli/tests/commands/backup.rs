@@ -1,6 +1,7 @@
 //! `backup` and `restore`, with a directory.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt;
 
 use serde_json::json;
 
@@ -14,6 +15,10 @@ fn each_cut_is_restored_and_a_corrupt_object_promotes_nothing() {
     transact(&node);
     node.ok("consume t -g g -n 1");
     let first = node.json("backup create b");
+    assert_eq!(
+        fs::metadata(node.directory.join("b")).unwrap().mode() & 0o007,
+        0
+    );
     node.pipe("produce t", "later\n");
     let second = node.json("backup create b");
     assert!(second["added_bytes"].as_u64() < first["added_bytes"].as_u64());
@@ -34,8 +39,16 @@ fn each_cut_is_restored_and_a_corrupt_object_promotes_nothing() {
     assert_eq!(node.run("backup verify b", "").code, 1);
     node.fails("restore b --prefix two.", "", "the object is corrupt");
     node.fails("produce two.t", "no\n", "read-only mirror");
+    fs::remove_file(&object).unwrap();
+    node.fails("backup create b", "", "the object is missing");
+    node.fails(
+        "backup expire b --older-than 1ms",
+        "",
+        "the object is missing",
+    );
     fs::write(&object, intact).unwrap();
-    node.ok("restore b --prefix two.");
+    node.ok("restore b --prefix two. --config retention.ms=987654321");
+    assert!(node.ok("configs show topic two.t").contains("987654321"));
     assert_eq!(
         node.ok("consume two.t -o json").replace("two.", ""),
         node.ok("consume t -o json")
