@@ -74,8 +74,9 @@ fn what_kafka_writes_comes_back_the_same() {
 
 /// Whether a message is Highwater's own, of which Kafka knows nothing.
 fn is_ours(name: &str) -> bool {
-    const OURS: [&str; 7] = [
+    const OURS: [&str; 8] = [
         include_str!("../../../schemas/highwater/metadata.wire"),
+        include_str!("../../../schemas/highwater/mirror.wire"),
         include_str!("../../../schemas/highwater/checkpoint.wire"),
         include_str!("../../../schemas/highwater/peers.wire"),
         include_str!("../../../schemas/highwater/raft.wire"),
