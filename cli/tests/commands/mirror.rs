@@ -172,3 +172,28 @@ fn a_topic_that_is_no_mirror_or_has_more_partitions_does_not_pass() {
         "more partitions",
     );
 }
+
+#[test]
+fn finishing_ends_a_killed_copiers_transaction_before_it_waits_for_others() {
+    let (old, new) = (Node::start("killed-old"), Node::start("killed-new"));
+    let link = format!("--source {}", old.address);
+    old.pipe("produce t", "first\n");
+    let cluster = new.json("cluster health")["cluster"].clone();
+    copy(&new, &link, "first");
+    new.ok(&format!("mirror promote {link} {QUIET}"));
+    let copier = format!("highwater-mirror-back-{}", cluster.as_str().unwrap());
+    for (node, id) in [(&old, copier.as_str()), (&new, "application")] {
+        let mut producer = node.spawn(&format!("produce t --transactional-id {id}"));
+        producer.write("open\n");
+        node.wait_for("transactions list --state ongoing", id);
+    }
+    new.fails(
+        &format!("mirror back {link} --finish {QUIET}"),
+        "",
+        "not finished",
+    );
+    assert!(
+        !old.ok("transactions list --state ongoing")
+            .contains(&copier)
+    );
+}

@@ -132,7 +132,12 @@ impl WayBack {
             self.mirror.source.retry_timeout(),
             self.mirror.options.groups.clone(),
         );
-        mirror_retry!(timeout, self.update().await)?;
+        mirror_retry!(timeout, {
+            self.update().await?;
+            // A killed copier's transaction would otherwise stay open until its timeout.
+            let fenced = self.transactions.fence(&mut self.mirror.source).await;
+            fenced.map_err(|error| self.on_error(error))
+        })?;
         let topics = self.topics();
         let last = self
             .mirror
