@@ -5,6 +5,7 @@ import subprocess
 import time
 
 from confluent_kafka import Consumer, TopicPartition
+
 from support.node import Node, eventually, steady_port
 from system.clients.librdkafka import consume, create, produce, producer
 
