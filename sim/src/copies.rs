@@ -65,7 +65,7 @@ pub(crate) async fn compare(world: &World, nodes: &[&Machine], plan: &Plan) -> u
 async fn judge(world: &World, nodes: &[&Machine], plan: &Plan) -> Result<u64, Violation> {
     let mut copies: BTreeMap<(String, String), Vec<Copy>> = BTreeMap::new();
     for node in nodes {
-        for (log, (start, bytes)) in logs(node).await {
+        for (log, (start, bytes)) in logs(node.id()).await {
             let broker = BrokerId(node.broker);
             let copy = Copy {
                 broker,
@@ -140,9 +140,9 @@ fn journals_agree(nodes: &[&Machine]) -> Result<(), Violation> {
 }
 
 /// By folder and owner: where a log's first segment begins, and all of them, one after the other.
-async fn logs(node: &Machine) -> BTreeMap<(String, String), (Offset, Bytes)> {
+async fn logs(node: NodeId) -> BTreeMap<(String, String), (Offset, Bytes)> {
     // Not the handle of the node's first life, whose tasks are dead.
-    let Some(machine) = Handle::current().get_node(node.id()) else {
+    let Some(machine) = Handle::current().get_node(node) else {
         return BTreeMap::new();
     };
     let reading = machine.spawn(async {
@@ -158,7 +158,11 @@ async fn logs(node: &Machine) -> BTreeMap<(String, String), (Offset, Bytes)> {
                     .find(|line| line.starts_with("topic_id: "))
                     .unwrap_or_default()
                     .to_owned();
-                logs.insert((folder.name, owner), segments(&path).await);
+                let (start, bytes) = segments(&path).await;
+                // A crash can interrupt a directory's creation. If the replica then moves away, the node cannot tell that it is its own.
+                if !(owner.is_empty() && bytes.is_empty()) {
+                    logs.insert((folder.name, owner), (start, bytes));
+                }
             }
         }
         logs
@@ -224,4 +228,29 @@ pub(crate) async fn segments(folder: &Path) -> (Offset, Bytes) {
         bytes.extend_from_slice(&content);
     }
     (start, bytes.freeze())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_directory_without_an_owner_is_a_copy_only_if_it_has_records() {
+        madsim::runtime::Runtime::new().block_on(async {
+            let node = Handle::current().create_node().build();
+            let created = node.spawn(async {
+                for name in ["t-0", "t-1"] {
+                    disk::create_dir_all(&Path::new(DATA).join(name)).await?;
+                }
+                let segment = Path::new(DATA).join("t-1/00000000000000000000.log");
+                let file = disk::File::open(&segment, disk::Open::Create).await?;
+                let batch = highwater_core::records::build::hole(0, 0, 0);
+                file.write_at(0, &[std::io::IoSlice::new(batch.bytes())])
+                    .await
+            });
+            created.await.unwrap().unwrap();
+            let names = logs(node.id()).await.into_keys().map(|(name, _)| name);
+            assert_eq!(Vec::from_iter(names), ["t-1"]);
+        });
+    }
 }
