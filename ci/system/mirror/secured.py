@@ -42,7 +42,8 @@ def run(rig: Rig) -> dict[str, object]:
     old.run(f"quotas set --user shop producer_byte_rate=123456 {old_admin}")
 
     old.run(f"backup create backup --topics orders --command-config {login(rig, kafka, 'reader')}")
-    new.run(f"restore backup --prefix restored. --acls --quotas {new_admin}")
+    new.run(f"restore backup --prefix restored. --quotas {new_admin}")
+    new.run(f"mirror copy-acls {source} {new_admin}")
     require(new.run(f"consume restored.orders -g restored.billing -n 1 {new_admin}") == "b\n", "the backup of Kafka was not restored")
     require("123456" in new.run(f"quotas list {new_admin}"), "the quota was not restored")
 
@@ -55,7 +56,7 @@ def run(rig: Rig) -> dict[str, object]:
     new.run(f"mirror promote {link} --quiet-period 1s", exit_code=1)
     grant(kafka, "reader", ["Describe TransactionalId:*"])
     new.run(f"mirror check {link}")
-    require(new.json(f"mirror copy-acls {source} {new_admin}")[0]["added"] == 1, "only the last ACL is newer than the backup")
+    require(new.json(f"mirror copy-acls {source} {new_admin}")[0]["added"] == 1, "only the last ACL is newer than the first copy")
     require(new.json(f"mirror copy-quotas {source} {new_admin}")[0]["entities"] == 1, "the quota was not copied")
     new.run(f"mirror promote {link} --quiet-period 1s")
     require(new.run(f"consume orders -g billing -n 1 {new_admin}") == "b\n", "the group has not moved")
