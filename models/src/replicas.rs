@@ -206,6 +206,9 @@ impl Replicas {
         if world.blacked_out.is_some() && node.partitions().next().is_none() {
             actions.push(Action::Register(id));
         }
+        if alive && world.partition().leader.is_none() && world.partition().isr == [id] {
+            actions.push(Action::Heartbeat(id));
+        }
         if left.crashes > 0 {
             let whole = rig.power_cuts().into_iter().filter(|cut| !cut.torn);
             actions.extend(whole.map(|cut| Action::Crash(id, cut)));
@@ -325,6 +328,27 @@ impl Model for Replicas {
             Action::Answers(link) => cluster.deliver_answers(link),
             Action::Flush(id) => cluster.flush(id),
             Action::Start(id) => world.start(id),
+            // After a crash of the last ISR member, the wait for fenced replicas ends, and the live ones report their logs.
+            Action::Heartbeat(member) if cluster.image().is_alive(member) => {
+                let (alive, fenced): (Vec<_>, Vec<_>) = BROKERS
+                    .into_iter()
+                    .partition(|id| cluster.image().is_alive(*id));
+                let controller = cluster.controller();
+                let waits = fenced
+                    .into_iter()
+                    .map(|id| (controller, TimerId::BrokerSession(id)));
+                for (id, timer) in waits.chain(alive.into_iter().map(|id| (id, TimerId::Heartbeat)))
+                {
+                    if cluster
+                        .rig(id)
+                        .node
+                        .as_ref()
+                        .is_some_and(|node| node.due(&timer).is_some())
+                    {
+                        cluster.fire(id, timer);
+                    }
+                }
+            }
             Action::Heartbeat(id) => {
                 left.returns -= 1;
                 cluster.fire(id, TimerId::Heartbeat);
