@@ -16,7 +16,8 @@ use crate::mirror::progress;
 use crate::out::{Failure, Out, warn};
 use crate::reach::Reach;
 use crate::{time, units};
-use archive::{Archive, Location, PARALLEL};
+use archive::{Archive, CutName, Location, PARALLEL};
+use manifest::Extent;
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
@@ -144,25 +145,33 @@ async fn describe(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<
     out.rows(&["group", "topic", "partition", "offset"], &offsets)
 }
 
+/// Reads and checks a cut's extents, except those that are known to be `intact`.
+async fn read_cut(
+    archive: &Archive,
+    cut: &CutName,
+    intact: &mut BTreeSet<Extent>,
+    meter: &mut Meter,
+) -> Result<(), Failure> {
+    let manifest = archive.manifest(cut).await?;
+    let new = Vec::from_iter(
+        manifest
+            .extents()
+            .filter(|extent| !intact.contains(*extent)),
+    );
+    let mut reads = stream::iter(new)
+        .map(|extent| async move { (extent, archive.read(extent).await) })
+        .buffered(PARALLEL);
+    while let Some((extent, bytes)) = reads.next().await {
+        meter.add(bytes?.len());
+        intact.insert(extent.clone());
+    }
+    Ok(())
+}
+
 async fn verify(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<(), Failure> {
     let (mut intact, mut meter, mut rows) = (BTreeSet::new(), Meter::new("verified"), Vec::new());
     for cut in archive.select(cut).await? {
-        let checked = async {
-            let manifest = archive.manifest(&cut).await?;
-            let new = Vec::from_iter(
-                manifest
-                    .extents()
-                    .filter(|extent| !intact.contains(*extent)),
-            );
-            let mut reads = stream::iter(new)
-                .map(|extent| async move { (extent, archive.read(extent).await) })
-                .buffered(PARALLEL);
-            while let Some((extent, bytes)) = reads.next().await {
-                meter.add(bytes?.len());
-                intact.insert(extent.clone());
-            }
-            Ok(())
-        };
+        let checked = read_cut(archive, &cut, &mut intact, &mut meter);
         rows.push(match checked.await {
             Err(Failure::Said(why)) => json!({"cut": cut.number, "intact": false, "problem": why}),
             checked => json!({"cut": cut.number, "intact": checked.is_ok()}),
@@ -186,6 +195,15 @@ async fn expire(archive: &Archive, age: Duration, out: &mut Out) -> Result<(), F
         // Otherwise an expired cut may be the last one that can be restored.
         if cut.number == latest {
             archive.check_present(&manifest).await?;
+            if !expired.is_empty() {
+                read_cut(
+                    archive,
+                    &cut,
+                    &mut BTreeSet::new(),
+                    &mut Meter::new("verified"),
+                )
+                .await?;
+            }
         }
         match cut.number < latest && manifest.time_ms < limit {
             true => expired.push(cut),

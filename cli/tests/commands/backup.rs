@@ -26,10 +26,6 @@ fn each_cut_is_restored_and_a_corrupt_object_promotes_nothing() {
     node.ok("restore b --cut 1 --prefix one.");
     assert_eq!(node.ok("consume one.t"), "a\nb\n");
     assert_eq!(node.ok("consume one.t -g one.g -n 1"), "b\n");
-    assert_eq!(
-        node.json("backup expire b --older-than 1ms"),
-        json!({"cuts": [1], "bytes": 0})
-    );
 
     let runs = fs::read_dir(node.directory.join("b/records")).unwrap();
     let object = runs.map(|run| run.unwrap().path()).max().unwrap().join("1");
@@ -38,6 +34,7 @@ fn each_cut_is_restored_and_a_corrupt_object_promotes_nothing() {
     fs::write(&object, [&intact[..7], &[9], &intact[8..]].concat()).unwrap();
     assert_eq!(node.run("backup verify b", "").code, 1);
     node.fails("restore b --prefix two.", "", "the object is corrupt");
+    node.fails("backup expire b --older-than 1ms", "", "is corrupt");
     node.fails("produce two.t", "no\n", "read-only mirror");
     fs::remove_file(&object).unwrap();
     node.fails("backup create b", "", "the object is missing");
@@ -47,6 +44,10 @@ fn each_cut_is_restored_and_a_corrupt_object_promotes_nothing() {
         "the object is missing",
     );
     fs::write(&object, intact).unwrap();
+    assert_eq!(
+        node.json("backup expire b --older-than 1ms"),
+        json!({"cuts": [1], "bytes": 0})
+    );
     node.ok("restore b --prefix two. --config retention.ms=987654321");
     assert!(node.ok("configs show topic two.t").contains("987654321"));
     assert_eq!(
