@@ -260,6 +260,7 @@ impl Run {
                 rows.push((
                     place,
                     Position {
+                        start: None,
                         end: log.end,
                         last: log.last,
                         fingerprint: log.fingerprint,
@@ -348,6 +349,7 @@ impl Run {
             fingerprint,
             open,
             checked_in,
+            ..
         } = chunk.next;
         self.checked_in
             .extend(checked_in.map(|epoch| (place.clone(), epoch)));

@@ -92,6 +92,30 @@ fn deleted_offsets_go_back_by_the_conditional_append() {
 }
 
 #[test]
+fn a_deleted_offset_that_may_have_ended_either_transaction_does_not_block_the_copy() {
+    let (old, new) = (Node::start("gap-old"), Node::start("gap-new"));
+    let link = format!("--source {}", old.address);
+    let uncommitted = "consume t --isolation-level read_uncommitted";
+    old.ok("topics create t");
+    let [_ended, mut continued] = ["ended", "continued"].map(|id| {
+        let mut producer = old.spawn(&format!("produce t --transactional-id {id}"));
+        producer.write(&format!("{id}\n"));
+        old.wait_for(uncommitted, id);
+        producer
+    });
+    copy(&new, &link, "continued");
+    old.ok("transactions fence ended");
+    continued.write("aborted\n");
+    old.wait_for(uncommitted, "aborted");
+    old.ok("transactions fence continued");
+    old.pipe("produce t --transactional-id continued", "committed\n");
+    old.ok("topics delete-records t --before 3");
+    let _copier = new.spawn(&format!("mirror run {link} --interval 100ms"));
+    new.wait_for("consume t", "committed");
+    assert_eq!(new.ok("consume t --format %o=%v,"), "5=committed,");
+}
+
+#[test]
 fn a_source_that_lost_records_or_was_recreated_stops_the_copy() {
     let (old, new) = (Node::start("fork-old"), Node::start("fork-new"));
     let directory = old.directory.clone();

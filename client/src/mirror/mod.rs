@@ -15,6 +15,7 @@ mod cut;
 mod destination;
 mod error;
 mod groups;
+mod markers;
 mod promote;
 mod quiet;
 mod records;

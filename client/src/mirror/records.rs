@@ -135,7 +135,14 @@ impl Records {
         let rows = due
             .into_iter()
             .filter_map(|(_, place)| {
-                Some((place.clone(), self.partitions[&place].position.clone()?))
+                let known = &self.partitions[&place];
+                Some((
+                    place,
+                    Position {
+                        start: Some(known.start),
+                        ..known.position.clone()?
+                    },
+                ))
             })
             .collect();
         let mut chunks = Vec::new();

@@ -1,20 +1,20 @@
 //! Reads the batches that continue a copy, after checking that the source still has what was copied.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use bytes::Bytes;
 use highwater_core::mirror::{COPIED_PRODUCER, MAX_HOLE};
 use highwater_core::records::build::hole;
-use highwater_core::records::{Header, Marker, crc};
+use highwater_core::records::{Header, crc};
 use highwater_core::wire::generated::OffsetForLeaderEpochRequest;
 use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use highwater_core::{Epoch, ErrorCode, Offset, Wall, mutant};
+use highwater_core::{Epoch, ErrorCode, Offset, mutant};
 
 use super::cluster::{Cluster, Edge, Fetched, Named, Offsets, Place, Results, Row, by_topic};
 use super::error::{Error, Result};
+use super::markers::abort;
 
 const PARTITION_BYTES: i32 = 4 << 20;
 
@@ -24,6 +24,8 @@ const MAGIC_AT: usize = 16;
 /// Where a copy of a partition ends.
 #[derive(Clone, Default, Debug)]
 pub struct Position {
+    /// A mirror's log start. A backup gives none, because it can copy a partition again instead of waiting for a deletion.
+    pub start: Option<Offset>,
     pub end: Offset,
     /// The source's leader epoch of the last copied batch, and that batch's end.
     pub last: Option<(Epoch, Offset)>,
@@ -72,12 +74,6 @@ fn diverged(place: &Place, why: String) -> Error {
     Error::diverged(format!(
         "the source has lost records of {place} that were already copied, as after an unclean election: {why}"
     ))
-}
-
-fn is_of(header: &Header, producer: i64) -> bool {
-    header.is_transactional()
-        && header.count > 0
-        && header.producer_id | COPIED_PRODUCER == producer
 }
 
 impl Cluster {
@@ -248,11 +244,11 @@ impl Cluster {
     async fn chunk(
         &mut self,
         place: &Place,
-        mut next: Position,
+        position: Position,
         fetched: &Fetched,
         limit: Offset,
     ) -> Result<Chunk> {
-        let from = next.end;
+        let (from, mut next) = (position.end, position.clone());
         if let Some(magic @ 0..2) = fetched.batches.get(MAGIC_AT) {
             return Err(Error::fatal(format!(
                 "{place} has records in message format v{magic} at offset {from}, which Highwater cannot store"
@@ -301,9 +297,24 @@ impl Cluster {
             || kept
                 .iter()
                 .any(|(header, _)| header.count <= header.last_offset_delta);
-        let mut added = self
-            .abort_removed(place, &mut next.open, fetched.start..from, &kept, &gaps)
-            .await?;
+        let Some(aborts) = self
+            .place_aborts(place, &position, fetched, &kept, &gaps)
+            .await?
+        else {
+            return Ok(Chunk {
+                batches: Bytes::new(),
+                next: position,
+                start: fetched.start,
+                high_watermark: fetched.high_watermark,
+                is_compacted: false,
+                may_lack_tombstones: false,
+            });
+        };
+        let mut added = BTreeMap::new();
+        for (offset, producer) in aborts {
+            added.insert(offset, abort(producer, offset));
+            next.open.remove(&producer);
+        }
         let filled = added
             .last_key_value()
             .map_or(kept_end, |(offset, _)| kept_end.max(offset + 1));
@@ -338,90 +349,6 @@ impl Cluster {
             is_compacted,
             may_lack_tombstones: is_compacted && from > fetched.start,
         })
-    }
-
-    /// Returns abort markers, by their offsets, for the open transactions whose own marker may have been in a gap.
-    ///
-    /// Without its marker a transaction would stay open, and the producer's next commit would expose aborted records. The source removes
-    /// a marker only after all of the transaction's records. So either it still has one of the `copied` records, and the marker is
-    /// yet to come, or all of them were aborted, superseded or deleted, and an abort hides nothing.
-    async fn abort_removed(
-        &mut self,
-        place: &Place,
-        open: &mut BTreeMap<i64, Offset>,
-        copied: Range<Offset>,
-        kept: &[(Header, &[u8])],
-        gaps: &[Range<Offset>],
-    ) -> Result<BTreeMap<Offset, Bytes>> {
-        let (mut removed, mut offsets) = (Vec::new(), Vec::new());
-        for (&producer, &first) in open
-            .iter()
-            .take(if gaps.is_empty() { 0 } else { usize::MAX })
-        {
-            let next = kept.iter().find(|(header, _)| is_of(header, producer));
-            let before = next.map_or(Offset::MAX, |(header, _)| header.base_offset);
-            if gaps[0].start < before
-                && !self
-                    .has_records_of(place, producer, first.max(copied.start)..copied.end)
-                    .await?
-            {
-                // The producer's next marker can itself become the abort, and so needs no offset of a gap.
-                match next.is_some_and(|(header, _)| header.is_control()) {
-                    true => offsets.push((before, producer)),
-                    false => removed.push((before, producer)),
-                }
-            }
-        }
-        removed.sort_unstable();
-        let (mut free, mut markers) = (gaps.iter().cloned().flatten(), BTreeMap::new());
-        for (before, producer) in removed {
-            let Some(offset) = free.next().filter(|offset| *offset < before) else {
-                return Err(Error::fatal(format!(
-                    "the source has removed offset {} of {place}, which may have ended one of several open transactions; \
-                     the copy waits until the source has removed more",
-                    gaps[0].start
-                )));
-            };
-            offsets.push((offset, producer));
-        }
-        for (offset, producer) in offsets {
-            let abort = Marker {
-                committed: false,
-                coordinator_epoch: 0,
-            };
-            markers.insert(
-                offset,
-                abort.batch(producer, 0, Wall(-1)).placed(offset, -1),
-            );
-            open.remove(&producer);
-        }
-        Ok(markers)
-    }
-
-    async fn has_records_of(
-        &mut self,
-        place: &Place,
-        producer: i64,
-        mut range: Range<Offset>,
-    ) -> Result<bool> {
-        while !range.is_empty() {
-            let fetched = self
-                .fetch_one(place, range.start, Edge::HighWatermark)
-                .await?;
-            if headers(&fetched.batches)
-                .any(|(header, _)| header.base_offset < range.end && is_of(&header, producer))
-            {
-                return Ok(true);
-            }
-            let last = headers(&fetched.batches).last();
-            range.start = last
-                .ok_or_else(|| {
-                    Error::retriable(format!("the source returned no records of {place}"))
-                })?
-                .0
-                .end_offset();
-        }
-        Ok(false)
     }
 }
 
