@@ -223,7 +223,9 @@ impl Plan {
             2..5 => return Self::draw_short(Workload::Expiry, false),
             _ => {}
         }
-        let mut features = draw::subset(&Feature::ALL[..Feature::Mirror as usize]);
+        let mut features = Feature::ALL.to_vec();
+        features.retain(|feature| *feature != Feature::Mirror);
+        features = draw::subset(&features);
         // Sparse seeds are cheaper, and leave more of their faults to each feature.
         if draw::percent(50) {
             features = draw::subset(&features);

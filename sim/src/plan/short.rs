@@ -135,7 +135,8 @@ impl Workload {
 
     /// Returns the workload that `--short` gives to a seed: each in turn. `Mirror` is left out, so that recorded seeds keep theirs.
     pub(crate) fn of_seed(seed: u64) -> Self {
-        let all = &Self::value_variants()[..Self::Mirror as usize];
+        let mut all = Self::value_variants().to_vec();
+        all.retain(|workload| *workload != Self::Mirror);
         all[(seed % all.len() as u64) as usize]
     }
 }
