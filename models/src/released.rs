@@ -17,6 +17,8 @@ use crate::rig::{Rig, produce_request};
 pub(crate) enum Surface {
     /// The live types, as in the models. The node is the one that ships.
     Live,
+    /// The live types, with a node that stays at feature level 3, as in a cluster whose upgrade is not finalized.
+    Level3,
     /// Those of 0.3.0, for all replies, calls and proposals. The node stays at that release's feature level.
     Released,
     /// As `Released`, but a [`Cluster`] takes the traffic between the brokers.
@@ -67,7 +69,7 @@ impl Rig {
 
     /// Moves what the node has said into the public fields.
     pub(crate) fn publish(&mut self) {
-        if self.surface == Surface::Live {
+        if matches!(self.surface, Surface::Live | Surface::Level3) {
             return;
         }
         let shows_peers = self.surface == Surface::Released;

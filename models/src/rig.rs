@@ -188,7 +188,9 @@ impl Rig {
         };
         self.node = Some(match self.surface {
             Surface::Live => Node::start(config.clone(), boot, Vec::new(), None),
-            Surface::Released | Surface::ReleasedCluster => Node::new(config.clone(), boot),
+            Surface::Level3 | Surface::Released | Surface::ReleasedCluster => {
+                Node::new(config.clone(), boot)
+            }
         });
         self.tell(Event::Meta(MetaEvent::Restored(image)));
         self.tell(Event::Meta(MetaEvent::Role(role)));

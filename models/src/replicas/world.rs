@@ -16,6 +16,7 @@ use highwater_core::{
 use super::{BROKERS, Bounds};
 use crate::cluster::Cluster;
 use crate::links::ALTER_PARTITION;
+use crate::released::Surface;
 use crate::rig::produce_request;
 
 /// Controllers that hold no replicas.
@@ -96,11 +97,12 @@ pub(super) fn request_id(number: u64) -> ReqId {
 
 impl World {
     pub(super) fn new(bounds: Bounds, min_in_sync: usize, flush: FlushPolicy) -> Self {
-        Self::governed_by(CONTROLLERS, bounds, min_in_sync, flush)
+        Self::governed_by(Surface::Live, CONTROLLERS, bounds, min_in_sync, flush)
     }
 
     /// The first of these controllers is active.
     fn governed_by(
+        surface: Surface,
         controllers: [BrokerId; 2],
         bounds: Bounds,
         min_in_sync: usize,
@@ -108,7 +110,7 @@ impl World {
     ) -> Self {
         let config = |id| config(id, min_in_sync, flush);
         let controllers = &controllers[..1 + usize::from(bounds.depositions + bounds.blackouts)];
-        let mut cluster = Cluster::live(&BROKERS, controllers, config);
+        let mut cluster = Cluster::with_surface(surface, &BROKERS, controllers, config);
         cluster.create_topic(TOPIC, &BROKERS);
         cluster.links.slow_in_sync = bounds.lags > 0 || bounds.delays > 0 || bounds.depositions > 0;
         if bounds.refusals > 0 {
@@ -144,18 +146,31 @@ impl World {
     /// See [`super::Begins::Governing`].
     pub(super) fn governing(broker: BrokerId, bounds: Bounds, min_in_sync: usize) -> Self {
         let controllers = [broker, CONTROLLERS[0]];
-        Self::governed_by(controllers, bounds, min_in_sync, FlushPolicy::Sync)
+        Self::governed_by(
+            Surface::Live,
+            controllers,
+            bounds,
+            min_in_sync,
+            FlushPolicy::Sync,
+        )
     }
 
     /// See [`super::Begins::Succeeding`].
     pub(super) fn succeeding(broker: BrokerId, bounds: Bounds, min_in_sync: usize) -> Self {
         let controllers = [CONTROLLERS[0], broker];
-        Self::governed_by(controllers, bounds, min_in_sync, FlushPolicy::Sync)
+        Self::governed_by(
+            Surface::Live,
+            controllers,
+            bounds,
+            min_in_sync,
+            FlushPolicy::Sync,
+        )
     }
 
     /// See [`super::Begins::Unsynced`].
-    pub(super) fn unsynced(bounds: Bounds, min_in_sync: usize) -> Self {
-        let mut this = Self::new(bounds, min_in_sync, FlushPolicy::Os);
+    pub(super) fn unsynced(surface: Surface, bounds: Bounds, min_in_sync: usize) -> Self {
+        let mut this =
+            Self::governed_by(surface, CONTROLLERS, bounds, min_in_sync, FlushPolicy::Os);
         let leader = BROKERS[0];
         for _ in 0..2 {
             this.send(leader);
