@@ -60,6 +60,8 @@ pub enum Event {
     FetchThrottled(crate::ids::ConnId),
     /// Something for the health check. It replaces the last finding of its kind.
     Found(Finding),
+    /// The data directory durably has a [bookmark](crate::metadata::Image::bookmark) of this index, and never loses it for an earlier one.
+    Bookmarked(MetaIndex),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
     /// uses the stored users and ACLs from then on. A broker waits for its registration instead.
     CaughtUp,

@@ -1,5 +1,6 @@
 //! Checks each promise of a node at the moment at which the node makes it. No fault has to follow for a broken one to show.
 
+mod bookmarks;
 mod commits;
 mod duties;
 mod logs;
@@ -36,6 +37,7 @@ struct Audit {
     world: World,
     machines: Machines,
     logs: logs::Logs,
+    bookmarks: bookmarks::Bookmarks,
     commits: commits::Commits,
     objects: objects::Objects,
     rights: rights::Rights,
@@ -49,6 +51,7 @@ pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
         world: world.clone(),
         machines: nodes.iter().map(machine).collect(),
         logs: logs::Logs::new(seed),
+        bookmarks: Default::default(),
         commits: Default::default(),
         objects: Default::default(),
         rights: Default::default(),
@@ -66,6 +69,7 @@ pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
         }),
         Change::Injected(node, path) => check(node, |audit, broker| {
             audit.logs.on_corrupted(broker, path);
+            audit.bookmarks.on_corrupted(broker, path);
             audit.votes.on_corrupted(path);
             Ok(())
         }),
@@ -123,6 +127,7 @@ impl Audit {
             }
             Step::Effects(node, effects) => effects.iter().try_for_each(|effect| {
                 self.logs.on_effect(me, node, effect);
+                self.bookmarks.on_effect(me, effect)?;
                 self.objects.on_effect(node, effect)?;
                 self.rights.on_effect(me, node, effect)?;
                 self.commits.on_effect(me, node, effect)

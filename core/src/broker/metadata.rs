@@ -7,7 +7,7 @@ use super::Broker;
 use crate::controller::{on_broker, watch_balance, watch_broker};
 use crate::effect::Effect;
 use crate::error::ErrorCode;
-use crate::ids::{ProposalId, ReqId};
+use crate::ids::{MetaIndex, ProposalId, ReqId};
 use crate::image::{Delta, Image};
 use crate::names::folder;
 use crate::note::Note;
@@ -32,6 +32,16 @@ impl Broker {
             && self.controller.planned(turn.image).is_alive(me)
             && !self.controller.has_faulty_logs(me);
         self.session.announce(turn, &self.replicas, works);
+    }
+
+    /// The data directory durably has a bookmark of this index.
+    pub(crate) fn on_bookmarked(&mut self, turn: &mut Turn<'_>, index: MetaIndex) {
+        self.session.bookmark = Some(index);
+        if self.session.unrecorded_bookmark(turn).is_some()
+            && !turn.timers.is_armed(&TimerId::Heartbeat)
+        {
+            self.announce(turn);
+        }
     }
 
     /// Another controller is active, or none. `before`: who was until now, as far as this broker knew.
@@ -226,6 +236,9 @@ impl Broker {
             return false;
         }
         *turn.stage = Stage::Registered;
+        if let Some(bookmark) = self.session.bookmark.take() {
+            self.replicas.check_directory(turn, bookmark);
+        }
         self.replicas.start_timers(turn);
         let broker_epoch = broker.epoch;
         turn.note(Note::Registered { broker_epoch });

@@ -22,8 +22,8 @@ use bytes::Bytes;
 
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::wire::live::{
-    AclRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
-    ElectedEndRecord, FeatureLevelRecord, LastCopyLostRecord, PartitionChangeRecord,
+    AclRecord, BookmarkRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader,
+    ConfigRecord, ElectedEndRecord, FeatureLevelRecord, LastCopyLostRecord, PartitionChangeRecord,
     PartitionRecord, ProducerIdsRecord, QuotaRecord, ReassignmentRecord, RemoteLogRecord,
     RemoteTopicRecord, RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
 };
@@ -93,6 +93,7 @@ records! {
     RemoteLog: RemoteLogRecord;
     LastCopyLost: LastCopyLostRecord;
     ElectedEnd: ElectedEndRecord;
+    Bookmark: BookmarkRecord;
 }
 
 /// Version in which records are written.

@@ -8,7 +8,7 @@ use super::sessions::{fence, heard};
 use super::{Controller, Ruling, elections};
 use crate::command::{ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, ConnId};
+use crate::ids::{BrokerId, ConnId, MetaIndex};
 use crate::image::{Image, Registration};
 use crate::mutant;
 use crate::names::OFFSETS_TOPIC;
@@ -19,9 +19,9 @@ use crate::wire::live::broker_record::BrokerEndpoint;
 use crate::wire::live::broker_registration_request::Listener;
 use crate::wire::live::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
-    AlterRemoteLogsRequest, BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRecord,
-    BrokerRegistrationRequest, BrokerRegistrationResponse, ClusterRecord, FeatureLevelRecord,
-    ProducerIdsRecord,
+    AlterRemoteLogsRequest, BookmarkRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
+    BrokerRecord, BrokerRegistrationRequest, BrokerRegistrationResponse, ClusterRecord,
+    FeatureLevelRecord, ProducerIdsRecord,
 };
 use crate::wire::{Str, Uuid};
 
@@ -217,6 +217,7 @@ impl Controller {
         self.note_corruption(request);
         self.note_last_copies(request);
         self.note_log_ends(id, &request.leaderless_logs);
+        self.record_bookmark(turn, request);
         let adopted = self.adopt_store(turn, id, request.proposed_store_id);
         let offline = request.offline_logs.iter().flat_map(|topic| {
             let numbers = topic.partitions.iter();
@@ -261,6 +262,20 @@ impl Controller {
         }
         records.extend(adopted);
         (response, self.maybe_propose(turn, records))
+    }
+
+    /// The heartbeat's response does not wait for this command, so a slow quorum ends no session.
+    fn record_bookmark(&mut self, turn: &mut Turn<'_>, request: &BrokerHeartbeatRequest) {
+        let (broker_id, index) = (request.broker_id, request.bookmark);
+        if self
+            .planned(turn.image)
+            .is_new_bookmark(BrokerId(broker_id), MetaIndex(index as u64))
+        {
+            self.propose(
+                turn,
+                Vec::from([Record::Bookmark(BookmarkRecord { broker_id, index })]),
+            );
+        }
     }
 
     /// A broker wants producer ids that no other is given.

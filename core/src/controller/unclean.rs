@@ -340,6 +340,18 @@ fn describe(
         None => String::from("any acknowledged records that it lacks are lost"),
     };
     let states = Vec::from_iter(candidates.iter().map(state)).join(", ");
+    let has_other_history = |(_, candidate): &(BrokerId, Candidate)| match (candidate, end) {
+        (Candidate::Open(other), Some(kept)) => {
+            other.last_epoch >= 0 && other.high_watermark > kept.offset
+        }
+        _ => false,
+    };
+    let loss = match candidates.iter().find(|one| has_other_history(one)) {
+        Some((id, _)) => {
+            format!("committed records of broker {id} are lost, from where their logs diverge")
+        }
+        None => loss,
+    };
     format!("broker {leader} leads, and {loss} ({states})")
 }
 

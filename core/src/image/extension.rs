@@ -4,14 +4,15 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
 use super::ElectedEnd;
+use super::bookmarks::{Bookmark, RecoveryPoint};
 use super::lineage::{FormerLog, Lineage, Recovering};
 use super::state::Image;
-use crate::ids::BrokerId;
+use crate::ids::{BrokerId, MetaIndex};
 use crate::wire::Str;
 use crate::wire::live::ImageExtension;
 use crate::wire::live::image_extension::{
-    ExtensionCommand, ExtensionElectedEnd, ExtensionFormerLog, ExtensionInherited,
-    ExtensionLastKnownElr, ExtensionLostDirectory, ExtensionRecovering,
+    ExtensionBookmark, ExtensionCommand, ExtensionElectedEnd, ExtensionFormerLog,
+    ExtensionInherited, ExtensionLastKnownElr, ExtensionLostDirectory, ExtensionRecovering,
 };
 
 impl Image {
@@ -62,6 +63,17 @@ impl Image {
             (row.directory, row.incarnation) = (*directory, *incarnation);
             extension.lost_directories.push(row);
         }
+        for (broker, bookmark) in &lineage.bookmarks {
+            let mut row = ExtensionBookmark::default();
+            (row.broker_id, row.index) = (broker.0, bookmark.index.0 as i64);
+            row.is_replaced = bookmark.is_replaced;
+            extension.bookmarks.push(row);
+        }
+        if let Some(point) = lineage.recovery_point {
+            (extension.former_cluster_id, extension.founder_id) =
+                (point.cluster_id, point.founder.0);
+            extension.former_index = point.index.0 as i64;
+        }
         extension
     }
 
@@ -82,7 +94,17 @@ impl Image {
                 ElectedEnd::new(row.end_offset, row.last_epoch),
             )
         });
+        let bookmarks = extension.bookmarks.iter().map(|row| {
+            let (index, is_replaced) = (MetaIndex(row.index as u64), row.is_replaced);
+            (BrokerId(row.broker_id), Bookmark { index, is_replaced })
+        });
         self.lineage = Lineage {
+            bookmarks: bookmarks.collect(),
+            recovery_point: (extension.former_index > 0).then_some(RecoveryPoint {
+                cluster_id: extension.former_cluster_id,
+                index: MetaIndex(extension.former_index as u64),
+                founder: BrokerId(extension.founder_id),
+            }),
             lost_directories: extension
                 .lost_directories
                 .iter()

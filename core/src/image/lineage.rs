@@ -8,6 +8,7 @@ use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::bookmarks::{Bookmark, RecoveryPoint};
 use super::state::{Image, PartitionImage};
 use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
@@ -44,6 +45,9 @@ pub(super) struct Lineage {
     pub(super) elected_ends: Arc<BTreeMap<(Uuid, i32), ElectedEnd>>,
     /// The replaced data directories that have a partition's last copy, with the last incarnation that registered on each.
     pub(super) lost_directories: BTreeMap<Uuid, Uuid>,
+    /// These two are kept from feature level 4 on.
+    pub(super) bookmarks: BTreeMap<BrokerId, Bookmark>,
+    pub(super) recovery_point: Option<RecoveryPoint>,
 }
 
 /// What the recovered metadata knew of a partition.
@@ -268,6 +272,7 @@ impl Image {
         self.begin_recovery();
         let recovering = core::mem::take(&mut self.lineage.recovering);
         let lost_directories = core::mem::take(&mut self.lineage.lost_directories);
+        let bookmarks = core::mem::take(&mut self.lineage.bookmarks);
         let seconds = (now.0 / 1_000 - CLOCK_ORIGIN_S).clamp(0, 1 << 30);
         self.lineage = match keeps_public_id {
             true => Lineage {
@@ -308,6 +313,13 @@ impl Image {
         self.reassignments.clear();
         self.lineage.recovering = recovering;
         self.lineage.lost_directories = lost_directories;
+        self.lineage.bookmarks = bookmarks;
+        let point = RecoveryPoint {
+            cluster_id: former,
+            index: self.index,
+            founder: config.broker,
+        };
+        self.lineage.recovery_point = (level >= TAGGED_FIELDS_METADATA_VERSION).then_some(point);
         self.forget_store();
     }
 }

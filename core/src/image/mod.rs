@@ -1,5 +1,6 @@
 //! The metadata image: the cluster's brokers, topics and configs, as the committed [commands](crate::command) have built them.
 
+mod bookmarks;
 mod configs;
 mod eligible;
 mod extension;

@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::ElectedEnd;
+use super::bookmarks::Bookmark;
 use super::configs::ResourceType;
 use super::eligible::{Eligible, Logs};
 use super::lineage::Lineage;
@@ -213,6 +214,11 @@ impl Image {
                     ElectedEnd::new(record.end_offset, record.last_epoch),
                 );
             }
+            Record::Bookmark(record) => {
+                let (index, is_replaced) = (MetaIndex(record.index as u64), false);
+                (self.lineage.bookmarks)
+                    .insert(BrokerId(record.broker_id), Bookmark { index, is_replaced });
+            }
             Record::FeatureLevel(record) => {
                 self.features.insert(record.name.detach(), record.level);
             }
@@ -278,6 +284,7 @@ impl Image {
             Record::RemoveBroker(record) => {
                 let id = BrokerId(record.broker_id);
                 self.brokers.remove(&id);
+                self.lineage.bookmarks.remove(&id);
                 self.reset_eligible_broker(id, 1, Logs::Lost);
                 delta.brokers.push(id);
             }
@@ -350,6 +357,14 @@ impl Image {
             && self.metadata_version() >= crate::command::TAGGED_FIELDS_METADATA_VERSION
         {
             self.lineage.on_directory_lost(id);
+        }
+        if logs == Logs::Lost
+            && self.metadata_version() >= crate::command::TAGGED_FIELDS_METADATA_VERSION
+        {
+            let (index, is_replaced) = (self.index, true);
+            self.lineage
+                .bookmarks
+                .insert(id, Bookmark { index, is_replaced });
         }
         self.reset_eligible_broker(id, record.min_insync_replicas, logs);
         delta.brokers.push(id);

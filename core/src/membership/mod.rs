@@ -55,6 +55,7 @@ impl Session {
         let well = registered
             && works
             && is_whole
+            && self.unrecorded_bookmark(turn).is_none()
             && replicas
                 .disk_health()
                 .corrupt(replicas.table())
@@ -96,6 +97,9 @@ impl Session {
             electable_logs: electable_logs(turn, replicas),
             corrupt_logs: corrupt_logs(replicas),
             last_copies: last_copies(turn, replicas),
+            bookmark: self
+                .unrecorded_bookmark(turn)
+                .map_or(0, |index| index.0 as i64),
             leaderless_logs: leaderless_logs(turn, replicas),
             proposed_store_id: replicas
                 .tiering()

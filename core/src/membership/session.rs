@@ -11,7 +11,7 @@ use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
 use crate::error::ErrorCode;
-use crate::ids::ProposalId;
+use crate::ids::{MetaIndex, ProposalId};
 use crate::mutant;
 use crate::note::Note;
 use crate::quorum::QuorumRole;
@@ -38,6 +38,8 @@ pub(crate) struct Session {
     pub(crate) incarnations: Vec<Uuid>,
     /// See [`Node::after_recovery`](crate::Node::after_recovery).
     pub(crate) recovered_at: Option<u64>,
+    /// The latest bookmark in the data directory. Until the registration, it is an earlier process's.
+    pub(crate) bookmark: Option<MetaIndex>,
 }
 
 impl Default for Session {
@@ -50,6 +52,7 @@ impl Default for Session {
             probe: None,
             incarnations: Vec::new(),
             recovered_at: None,
+            bookmark: None,
         }
     }
 }
@@ -70,6 +73,12 @@ impl Session {
         turn.image.cluster_id?;
         let is_older = turn.image.broker_epoch(turn.me()) > Some(index as i64);
         Some(if is_older { &self.incarnations } else { &[] })
+    }
+
+    /// Returns this process's latest bookmark, if the controller has yet to record it. A single node has no other to remember it.
+    pub(crate) fn unrecorded_bookmark(&self, turn: &Turn<'_>) -> Option<MetaIndex> {
+        self.bookmark
+            .filter(|index| turn.members.len() > 1 && turn.image.is_new_bookmark(turn.me(), *index))
     }
 
     /// The controller is told that this broker is alive.

@@ -161,6 +161,13 @@ impl Node {
         self
     }
 
+    /// Gives the index of the latest bookmark that earlier processes have left in the data directory. Unstable.
+    #[doc(hidden)]
+    pub fn after_bookmark(mut self, index: Option<u64>) -> Self {
+        self.broker.session.bookmark = index.map(crate::ids::MetaIndex);
+        self
+    }
+
     fn compared(&self) -> Compared<'_> {
         (
             &self.image,
@@ -231,6 +238,9 @@ impl Node {
             }),
             Event::FetchThrottled(conn) => self.fetch_sessions.on_throttled(conn),
             Event::Found(finding) => self.evidence.on_found(finding),
+            Event::Bookmarked(index) => {
+                self.turn(now, out, |broker, turn| broker.on_bookmarked(turn, index))
+            }
             Event::CaughtUp => self.has_caught_up |= !self.config.is_broker,
             Event::TimersDue => self.fire_due_timers(now, out),
             Event::Timer(id) => {

@@ -114,13 +114,13 @@ pub enum Notice {
         /// The offsets below this one are known to have been committed.
         committed_end: Offset,
     },
-    /// Another broker has restarted with less than it had fsynced, and has the only copy of some partition. A driver records it for the
+    /// A broker has restarted with less than it had fsynced, and some partition relies on its replica. A driver records it for the
     /// health check.
     #[non_exhaustive]
     BrokerRolledBack {
         /// That broker.
         broker: BrokerId,
-        /// The replicated `TOPIC-PARTITION` that shows it.
+        /// The `TOPIC-PARTITION` that shows it to another broker, or one that relies on this broker.
         partition: Str,
     },
     /// A replica has corrupt batches, and intact ones after them.

@@ -32,6 +32,7 @@ pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
 use members::MemberLog;
 pub(crate) use members::voter_directory;
+pub(crate) use recover::former_metadata;
 pub use recover::{Recovered, Recovery, RecoveryKind, recover};
 
 /// What the voter reports.

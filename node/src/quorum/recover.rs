@@ -279,6 +279,19 @@ fn check_founder(
     }
 }
 
+/// Returns the metadata that recoveries have replaced on this node, as far as it can be read.
+pub(crate) async fn former_metadata(data: &Path) -> Vec<Image> {
+    let (folder, mut images) = (data.join(FOLDER), Vec::new());
+    for entry in disk::list(&folder).await.unwrap_or_default() {
+        if entry.name.starts_with("former.")
+            && let Ok((saved, _)) = journal::read_intact(&folder.join(entry.name)).await
+        {
+            images.push(saved.latest_image());
+        }
+    }
+    images
+}
+
 /// Replaces the files of the metadata directory, and returns the subdirectory that has copies of the former ones.
 ///
 /// The journal changes first. In the other order, a crash would let the former journal into the recovered cluster.

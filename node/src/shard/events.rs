@@ -13,6 +13,7 @@ use crate::{network, peers, quorum, tiering};
 /// All parts report through one channel, so the shard sees their events in the order in which they happened.
 #[derive(Debug)]
 pub(crate) enum Event {
+    Bookmarked(highwater_core::MetaIndex),
     Network(network::Event),
     Peers(peers::Event),
     Storage(Completion),
@@ -69,6 +70,7 @@ impl Shard {
             Event::Quorum(quorum::Event::ListenerLost(broker)) => {
                 self.handle(CoreEvent::Lost(Lost::Listener(broker)));
             }
+            Event::Bookmarked(index) => self.handle(CoreEvent::Bookmarked(index)),
             Event::Quorum(quorum::Event::Found(finding)) => self.handle(CoreEvent::Found(finding)),
             Event::Look(Look(look)) => look(&self.node, &self.storage),
             Event::Stop => {

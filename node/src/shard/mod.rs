@@ -27,10 +27,12 @@ use crate::network::response_budget::ResponseBudget;
 use crate::network::security::Policy;
 use crate::network::validation::Validator;
 use crate::peers::Peers;
+use crate::runtime::Sender;
 use crate::runtime::time::{Alarm, mono};
 use crate::storage::Storage;
 use crate::storage::bookmark::Bookmark;
 use crate::storage::incarnations::Incarnations;
+use crate::storage::unrecovered::Loss;
 #[cfg(simulated)]
 use crate::telemetry::audit;
 use crate::telemetry::counts::Counts;
@@ -88,6 +90,7 @@ pub(crate) struct Own {
     pub(crate) remote: Remote,
     pub(crate) incarnations: Incarnations,
     pub(crate) bookmark: Bookmark,
+    pub(crate) bookmarked: Sender<highwater_core::MetaIndex>,
 }
 
 impl Shard {
@@ -169,6 +172,7 @@ impl Shard {
                 () = self.unsent.room(), if !self.backlog.is_empty() => None,
             };
             self.take_turn(event).await?;
+            self.own.bookmark.follow_writes(self.node.image());
             if let Some(checks) = &mut self.checks
                 && let Err(what) = checks.check_in_turns(&self.node)
             {
@@ -193,20 +197,36 @@ impl Shard {
             if self.is_opening_logs && self.serving.is_none() && self.node.has_opened_logs() {
                 self.is_opening_logs = false;
                 tracing::info!(event = "logs_opened", "finished opening the logs");
-                let former = self.own.bookmark.check(self.node.image());
-                self.storage.quarantine_strays(former);
+                self.check_bookmarks();
                 (self.own.remote).watch_inventory(self.node.image(), &self.own.settings.config);
-                if self.own.bookmark.is_lacking {
-                    tracing::error!(
-                        event = "metadata_older_than_logs",
-                        "this node's logs are newer than the cluster's metadata; see docs/operations.md#some-nodes-went-back-in-time"
-                    );
-                    self.handle(CoreEvent::Found(Finding::NewerLogs));
-                }
             }
             if self.stopping && self.node.is_stopped() && self.storage.is_idle() {
                 return Ok(self.node.stopped_epoch());
             }
+        }
+    }
+
+    /// Compares the data directory with the metadata, once all logs are open.
+    fn check_bookmarks(&mut self) {
+        let former = self
+            .own
+            .bookmark
+            .check(self.node.image(), self.own.bookmarked.clone());
+        self.storage.quarantine_strays(former);
+        if self.own.bookmark.has_later_metadata {
+            tracing::error!(
+                event = "metadata_rolled_back",
+                "the cluster was recovered from older metadata than this node had; see docs/operations.md#recover-a-cluster"
+            );
+            self.storage
+                .mark_loss("metadata".to_owned(), Loss::RolledBack);
+        }
+        if self.own.bookmark.is_lacking {
+            tracing::error!(
+                event = "metadata_older_than_logs",
+                "this node's logs are newer than the cluster's metadata; see docs/operations.md#some-nodes-went-back-in-time"
+            );
+            self.handle(CoreEvent::Found(Finding::NewerLogs));
         }
     }
 

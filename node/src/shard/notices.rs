@@ -138,7 +138,7 @@ fn write(notice: &Notice) {
             event = "broker_rolled_back",
             broker = broker.0,
             folder = partition.as_str(),
-            "a broker has restarted with less than it had fsynced, so the partitions that only it has may have lost records; see docs/operations.md#rolled-back-logs"
+            "a broker has restarted with less than it had fsynced, so the partitions that rely on it may have lost records; see docs/operations.md#rolled-back-logs"
         ),
         Notice::OtherHistory { marker, .. } => tracing::warn!(
             event = "remote_store_shared",

@@ -89,6 +89,7 @@ impl Shard {
                     self.counts
                         .on_appended(append.log, append.batch.len().into());
                 }
+                self.own.bookmark.has_writes = true;
                 self.storage.append(append);
             }
             Effect::Segment(log, SegmentOp::Compact(plan)) => {

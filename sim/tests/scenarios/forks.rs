@@ -434,3 +434,125 @@ fn a_snapshot_of_any_broker_loses_nothing_after_all_were_fenced_in_turn() {
         });
     }
 }
+
+#[test]
+fn a_broker_reports_its_snapshot_if_a_partition_relies_on_it() {
+    for (replicas, restored, is_lost) in [
+        (&[2][..], &[2][..], true),
+        (&[2, 3], &[2, 3], true),
+        (&[2, 3], &[2], false),
+    ] {
+        let simulation = Simulation::new().seeds(1).nodes(4).topic("t", 1);
+        simulation
+            .set("min.insync.replicas", "1")
+            .configure(|settings| separate_roles(settings, 1))
+            .run(async move |cluster| {
+                move_to(&cluster, replicas).await;
+                sleep(4 * SECOND).await;
+                let copy = |node: &i32| fault::copy_disk(cluster.machine(*node));
+                let snapshots = Vec::from_iter(restored.iter().map(copy));
+                cluster.produce("t", "key", "value").await;
+                sleep(4 * SECOND).await;
+                stop(&cluster, restored).await;
+                // Only the controller's disk remembers.
+                stop(&cluster, &[1]).await;
+                cluster.restart(1);
+                restore(&cluster, restored, &snapshots);
+                sleep(6 * SECOND).await;
+                let reports = reported(&cluster, 2, UNRECOVERED).await
+                    + &reported(&cluster, 3, UNRECOVERED).await;
+                assert_eq!(
+                    reports.starts_with("broker."),
+                    is_lost,
+                    "{restored:?} of {replicas:?}"
+                );
+            });
+    }
+}
+
+#[test]
+fn undoing_a_restore_neither_deletes_nor_truncates_the_later_records() {
+    for (replicas, suffix) in [(&[3][..], "-stray/0"), (&[3, 2], "-overruled/0")] {
+        let simulation = Simulation::new().seeds(1).nodes(4).topic("t", 1);
+        simulation
+            .configure(|settings| separate_roles(settings, 1))
+            .run(async move |cluster| {
+                move_to(&cluster, &[2]).await;
+                move_to(&cluster, &[2, 3]).await;
+                let snapshots = [2, 3].map(|node| fault::copy_disk(cluster.machine(node)));
+                // The record is acknowledged, but not known to be committed.
+                stop(&cluster, &[3]).await;
+                let mut config = Config::new(&cluster.bootstrap_servers());
+                config.acks = highwater_client_sim::Acks::Leader;
+                let mut producer = KafkaProducer::new(&config).unwrap();
+                producer.send("t", "key", "value").await.unwrap();
+                stop(&cluster, &[2]).await;
+                let latest = fault::copy_disk(cluster.machine(2));
+                restore(&cluster, &[2, 3], &snapshots);
+                sleep(5 * SECOND).await;
+                move_to(&cluster, replicas).await;
+                stop(&cluster, &[2]).await;
+                restore(&cluster, &[2], &[latest]);
+                sleep(5 * SECOND).await;
+                let files = fault::files(cluster.machine(2));
+                assert!(
+                    files
+                        .iter()
+                        .any(|(path, len)| path.to_string_lossy().contains(suffix) && *len > 0),
+                    "{files:?}"
+                );
+            });
+    }
+}
+
+#[test]
+fn a_diverged_replica_wins_an_unclean_election_with_the_longest_log() {
+    let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
+        .set("min.insync.replicas", "1")
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        move_to(&cluster, &[2, 3, 4]).await;
+        let snapshot = fault::copy_disk(cluster.machine(2));
+        stop(&cluster, &[4]).await;
+        cluster.produce("t", "key", "value").await;
+        for node in [3, 2] {
+            sleep(3 * SECOND).await;
+            stop(&cluster, &[node]).await;
+        }
+        restore(&cluster, &[2], &[snapshot]);
+        sleep(8 * SECOND).await;
+        cluster.restart(3);
+        sleep(3 * SECOND).await;
+        assert_eq!(reported(&cluster, 3, FAILED_REPLICAS).await, "t-0");
+        stop(&cluster, &[2]).await;
+        cluster.restart(4);
+        sleep(5 * SECOND).await;
+        configure(&cluster, "unclean.leader.election.enable", "true")
+            .await
+            .unwrap();
+        assert_eq!(cluster.records("t").await.len(), 1);
+    });
+}
+
+#[test]
+fn a_leader_reports_a_follower_whose_other_partition_has_restarted_with_it() {
+    let simulation = simulation().nodes(4).topic("t", 1);
+    simulation
+        .configure(|settings| separate_roles(settings, 1))
+        .run(async |cluster| {
+            move_to(&cluster, &[2, 3]).await;
+            cluster.produce("old", "key", "shared").await;
+            sleep(SECOND).await;
+            let snapshots = [2, 3].map(|node| fault::copy_disk(cluster.machine(node)));
+            cluster.produce("old", "key", "later").await;
+            sleep(SECOND).await;
+            stop(&cluster, &[2, 3]).await;
+            restore(&cluster, &[2, 3], &snapshots);
+            sleep(6 * SECOND).await;
+            assert!(
+                reported(&cluster, 4, UNRECOVERED)
+                    .await
+                    .starts_with("broker.")
+            );
+        });
+}

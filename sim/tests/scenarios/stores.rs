@@ -298,7 +298,7 @@ fn rolled_back_leader_is_reported(retention_bytes: &'static str, expected: &'sta
             for node in 2..=4 {
                 names += &reported(&cluster, node, UNRECOVERED).await;
             }
-            assert_eq!(names, "t-0-rolled-back");
+            assert_eq!(names.matches("t-0-rolled-back").count(), 1, "{names}");
         }
         assert_eq!(offsets(&cluster).await, expected);
     });

@@ -38,6 +38,8 @@ pub(in crate::replica) struct EpochCheck {
     pub(in crate::replica) may_be_overtaken: bool,
     /// The log has been in the ISR since the last unclean election, so that election explains no difference.
     pub(in crate::replica) has_rejoined: bool,
+    /// The broker has run on another directory since this log was written, so a tail that the leader lacks may be acknowledged.
+    pub(in crate::replica) was_put_back: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -54,6 +56,7 @@ impl EpochCheck {
     /// Ends the check. A replica that appends needs none: it leads, or it had nothing to probe.
     pub(in crate::replica) fn finish(&mut self) {
         (self.step, self.unchecked_from, self.may_have_forked) = (Step::Done, None, false);
+        self.was_put_back = false;
     }
 
     /// Records that recovery has read the epochs from `covered` on from batch headers.

@@ -212,6 +212,12 @@ pub(in crate::replica) fn truncate_to(
             end: log.end(),
         });
     }
+    if partition.epoch_check.was_put_back {
+        return Err(Fault::Overruled {
+            leader_end: to,
+            end: log.end(),
+        });
+    }
     probe!(FollowerTruncates);
     LogFiles::new(partition).truncate_and_log(turn, Cut::To(to));
     Ok(())

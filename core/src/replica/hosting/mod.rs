@@ -1,6 +1,7 @@
 //! [`Replicas`] passes each event to the parts that it concerns.
 
 mod continuity;
+mod directory;
 mod failures;
 mod forks;
 mod log_events;

@@ -1,6 +1,6 @@
 //! Detects another broker that restarts with less than it had fsynced, as on a volume snapshot.
 //!
-//! Its replicated partitions catch up. But those of which it has the only copy went back too, and nothing else shows that.
+//! Its replicated partitions catch up. But the others went back too, and its bookmark does not show the loss of the last seconds.
 
 use alloc::collections::BTreeMap;
 use core::hash::{Hash, Hasher};
@@ -118,7 +118,7 @@ impl PeerEnds {
                 .is_some_and(|placed| placed.unclean_epoch <= end.last_epoch);
         if went_back {
             ends.clear();
-            if has_only_copy(image, broker) {
+            if may_have_lost_records(image, broker, end.next_broker_epoch) {
                 let partition = partition.folder().into();
                 turn.notice(Notice::BrokerRolledBack { broker, partition });
             }
@@ -135,8 +135,11 @@ fn stored_by(broker: BrokerId, partition: &Partition) -> Option<(Epoch, Offset)>
     Some((partition.log()?.last_epoch()?, offset))
 }
 
-/// Returns true if the broker is the only complete replica of any partition.
-fn has_only_copy(image: &Image, broker: BrokerId) -> bool {
+/// Returns true if the broker has a partition of which no other complete replica has been running since the metadata index `since`.
+fn may_have_lost_records(image: &Image, broker: BrokerId, since: i64) -> bool {
+    let has_kept_running = |id: &BrokerId| {
+        *id != broker && image.is_alive(*id) && image.broker_epoch(*id) < Some(since)
+    };
     image.topics.values().any(|topic| {
         (0..).zip(&topic.partitions).any(|(number, partition)| {
             let mut complete = partition
@@ -145,8 +148,8 @@ fn has_only_copy(image: &Image, broker: BrokerId) -> bool {
                 .chain(image.eligible_leaders(topic.id, number));
             // A directory that is known to be lost or old has its own report.
             partition.last_in_sync.is_none()
-                && complete.next() == Some(&broker)
-                && complete.next().is_none()
+                && partition.replicas.contains(&broker)
+                && !complete.any(has_kept_running)
         })
     })
 }

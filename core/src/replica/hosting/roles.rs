@@ -98,7 +98,8 @@ impl Replicas {
         if let Some(fault) = partition.beyond(placed.leader_epoch) {
             return self.fail(turn, id, fault);
         }
-        let may_agree = placed.leader.is_some() && partition.may_agree_again(placed.leader_epoch);
+        // Without a leader too, so that an election can compare its log.
+        let may_agree = partition.may_agree_again(placed.leader_epoch);
         mutant!(DivergedForGood => may_agree = false);
         if may_agree {
             // This only reopens the log.
@@ -225,6 +226,11 @@ impl Replicas {
     pub(crate) fn on_registered(&mut self, turn: &mut Turn<'_>) {
         self.table.begin_startup(turn);
         self.remove_past_replicas(turn);
+        if self.continuity.is_directory_replaced {
+            self.table
+                .iter_mut()
+                .for_each(|partition| partition.epoch_check.was_put_back = true);
+        }
         let (me, image) = (turn.me(), turn.image);
         if turn.boot.stopped_epoch.is_some() && image.may_have_started_cleanly(me) {
             for (topic, number) in image.eligible_for(me) {

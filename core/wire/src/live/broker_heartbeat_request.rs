@@ -41,6 +41,8 @@ pub struct BrokerHeartbeatRequest {
     pub corrupt_logs: Vec<CorruptLog>,
     /// Versions 0+, tag 9007. Highwater's own.
     pub last_copies: Vec<LastCopy>,
+    /// Versions 0+, tag 9008. Highwater's own.
+    pub bookmark: i64,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -60,6 +62,7 @@ impl Default for BrokerHeartbeatRequest {
             leaderless_logs: Vec::new(),
             corrupt_logs: Vec::new(),
             last_copies: Vec::new(),
+            bookmark: 0,
         }
     }
 }
@@ -83,6 +86,7 @@ impl Part for BrokerHeartbeatRequest {
             leaderless_logs: Vec::new(),
             corrupt_logs: Vec::new(),
             last_copies: Vec::new(),
+            bookmark: 0,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -96,6 +100,7 @@ impl Part for BrokerHeartbeatRequest {
                 9005 => it.leaderless_logs = r.array(true, v)?,
                 9006 => it.corrupt_logs = r.array(true, v)?,
                 9007 => it.last_copies = r.array(true, v)?,
+                9008 => it.bookmark = r.i64()?,
                 _ => r.skip_tag(),
             }
         }
@@ -166,6 +171,11 @@ impl Part for BrokerHeartbeatRequest {
         if !self.last_copies.is_empty() {
             let tag = w.open_tag(&tags, 9007);
             w.array(true, v, &self.last_copies)?;
+            w.close_tag(tag)?;
+        }
+        if self.bookmark != 0 {
+            let tag = w.open_tag(&tags, 9008);
+            w.i64(self.bookmark);
             w.close_tag(tag)?;
         }
         Ok(())

@@ -35,6 +35,14 @@ pub struct ImageExtension {
     pub lost_directories: Vec<ExtensionLostDirectory>,
     /// Versions 0+, tag 3.
     pub former_logs: Vec<ExtensionFormerLog>,
+    /// Versions 0+, tag 4.
+    pub bookmarks: Vec<ExtensionBookmark>,
+    /// Versions 0+, tag 5.
+    pub former_cluster_id: Uuid,
+    /// Versions 0+, tag 6.
+    pub former_index: i64,
+    /// Versions 0+, tag 7.
+    pub founder_id: i32,
 }
 
 impl Part for ImageExtension {
@@ -52,6 +60,10 @@ impl Part for ImageExtension {
             elected_ends: Vec::new(),
             lost_directories: Vec::new(),
             former_logs: Vec::new(),
+            bookmarks: Vec::new(),
+            former_cluster_id: Uuid::ZERO,
+            former_index: 0,
+            founder_id: 0,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -60,6 +72,10 @@ impl Part for ImageExtension {
                 1 => it.elected_ends = r.array(true, v)?,
                 2 => it.lost_directories = r.array(true, v)?,
                 3 => it.former_logs = r.array(true, v)?,
+                4 => it.bookmarks = r.array(true, v)?,
+                5 => it.former_cluster_id = r.uuid()?,
+                6 => it.former_index = r.i64()?,
+                7 => it.founder_id = r.i32()?,
                 _ => r.skip_tag(),
             }
         }
@@ -92,6 +108,26 @@ impl Part for ImageExtension {
         if !self.former_logs.is_empty() {
             let tag = w.open_tag(&tags, 3);
             w.array(true, v, &self.former_logs)?;
+            w.close_tag(tag)?;
+        }
+        if !self.bookmarks.is_empty() {
+            let tag = w.open_tag(&tags, 4);
+            w.array(true, v, &self.bookmarks)?;
+            w.close_tag(tag)?;
+        }
+        if self.former_cluster_id != Uuid::ZERO {
+            let tag = w.open_tag(&tags, 5);
+            w.uuid(self.former_cluster_id);
+            w.close_tag(tag)?;
+        }
+        if self.former_index != 0 {
+            let tag = w.open_tag(&tags, 6);
+            w.i64(self.former_index);
+            w.close_tag(tag)?;
+        }
+        if self.founder_id != 0 {
+            let tag = w.open_tag(&tags, 7);
+            w.i32(self.founder_id);
             w.close_tag(tag)?;
         }
         Ok(())
@@ -228,6 +264,40 @@ impl Part for ExtensionFormerLog {
         w.i32(self.partition);
         w.i32(self.leader_epoch);
         w.i64(self.min_end_offset);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionBookmark` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionBookmark {
+    /// Versions 0+.
+    pub broker_id: i32,
+    /// Versions 0+.
+    pub index: i64,
+    /// Versions 0+.
+    pub is_replaced: bool,
+}
+
+impl Part for ExtensionBookmark {
+    const LEAST: usize = 14;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            broker_id: r.i32()?,
+            index: r.i64()?,
+            is_replaced: r.bool()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i32(self.broker_id);
+        w.i64(self.index);
+        w.bool(self.is_replaced);
         w.no_tags();
         Ok(())
     }

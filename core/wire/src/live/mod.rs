@@ -5,6 +5,7 @@
 pub use crate::generated::*;
 
 pub mod apis;
+pub mod bookmark_record;
 pub mod broker_heartbeat_request;
 pub mod broker_heartbeat_response;
 pub mod broker_record;
@@ -30,6 +31,7 @@ pub mod transaction_log_value;
 pub mod write_txn_markers_request;
 pub mod write_txn_markers_response;
 
+pub use bookmark_record::BookmarkRecord;
 pub use broker_heartbeat_request::BrokerHeartbeatRequest;
 pub use broker_heartbeat_response::BrokerHeartbeatResponse;
 pub use broker_record::BrokerRecord;
@@ -59,6 +61,7 @@ pub use write_txn_markers_response::WriteTxnMarkersResponse;
 #[doc(hidden)]
 #[macro_export]
 macro_rules! if_changed {
+(BookmarkRecord { $($item:item)* }) => { $($item)* };
 (BrokerHeartbeatRequest { $($item:item)* }) => { $($item)* };
 (BrokerHeartbeatResponse { $($item:item)* }) => { $($item)* };
 (BrokerRecord { $($item:item)* }) => { $($item)* };

@@ -44,6 +44,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<live::AssignReplicasToDirsResponse>();
     visit.visit::<live::BeginQuorumEpochRequest>();
     visit.visit::<live::BeginQuorumEpochResponse>();
+    visit.visit::<live::BookmarkRecord>();
     visit.visit::<live::BrokerChangeRecord>();
     visit.visit::<live::BrokerHeartbeatRequest>();
     visit.visit::<live::BrokerHeartbeatResponse>();
