@@ -362,6 +362,7 @@ fn a_replica_that_moves_away_quarantines_the_last_copy_of_an_object() {
 fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
     simulation().run(async |cluster| {
         create(&cluster, &[]).await;
+        let mut has_failed = false;
         for fail_per_million in [0, 500_000, 0] {
             store::set_knobs(store::StoreKnobs {
                 fail_per_million,
@@ -369,8 +370,14 @@ fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
             });
             produce(&cluster, 5).await;
             sleep(10 * SECOND).await;
+            // After three failures of its writer, the next broker takes over the marker without a broker's id.
+            has_failed |= fail_per_million > 0;
+            let mut keys = store::contended();
+            keys.retain(|key| {
+                !(has_failed && key.contains("/history.") && key.matches('.').count() == 3)
+            });
+            assert_eq!(Vec::from_iter(keys), [""; 0]);
         }
-        assert_eq!(Vec::from_iter(store::contended()), [""; 0]);
         // Release 0.3.0 reads only the first.
         let markers = store::objects().into_keys();
         let markers = Vec::from_iter(markers.filter(|key| key.contains("/markers/history.")));
