@@ -208,6 +208,8 @@ pub enum Outcome {
 pub enum Finding {
     /// The data directory's logs are newer than the cluster's metadata. Its configs may be outdated, so retention and compaction stop.
     NewerLogs,
+    /// Whether this node had later metadata than the cluster was recovered from, and no operator has accepted that.
+    LaterMetadata(bool),
     /// The nodes of another cluster that are trying to reach this one. They may be of its later history.
     ForeignNodes(Vec<BrokerId>),
     /// The directories in the object store with objects that arrived after this cluster's recovery.

@@ -61,6 +61,10 @@ pub const WENT_BACK: &str = "highwater.status.went.back";
 /// Also the names of the files that record a rolled-back log.
 pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 
+/// The entry of [`UNRECOVERED`] for later metadata than a recovery has used. `@NODE` follows it, because brokers relay it for controllers.
+#[doc(hidden)]
+pub const LATER_METADATA: &str = "__cluster_metadata-0/metadata-rolled-back";
+
 /// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
 /// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`.
 /// The epoch is -1 if the directory has lost that record. A further field can have the greatest timestamp of its batch. Unstable.
@@ -169,12 +173,18 @@ pub(crate) fn report(
         }
         FOREIGN_NODES => node_ids([&evidence.own.foreign, &evidence.relayed.foreign]),
         UNRECOVERED => {
+            let nodes = [&evidence.own, &evidence.relayed]
+                .into_iter()
+                .flat_map(|nodes| &nodes.later_metadata);
+            let files = alloc::collections::BTreeSet::from_iter(
+                nodes.map(|id| format!("{LATER_METADATA}@{id}")),
+            );
             let later =
                 (evidence.comparable.iter()).filter(|log| may_be_of_lost_partition(image, log));
-            let directories = (evidence.unrecovered.iter())
+            let names = (evidence.unrecovered.iter())
                 .chain(later.map(|log| &log.name))
-                .take(MAX_LISTED);
-            directories.map(ToString::to_string).collect()
+                .map(ToString::to_string);
+            files.into_iter().chain(names).take(MAX_LISTED).collect()
         }
         QUARANTINED_REPLICAS => {
             let mut comparable = (evidence.comparable.iter()).flat_map(|log| {

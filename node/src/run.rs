@@ -169,17 +169,14 @@ async fn run_node(
     let limit_cap = std::num::NonZero::new(2).filter(|_| crate::io::buggify("small-limits"));
     let boot = boot_facts(&claimed);
     let incarnations = Incarnations::begin(&settings.data, Uuid(boot.incarnation)).await?;
-    let mut bookmark = Bookmark::read(&settings.data).await;
-    if bookmark.is_recovered() && settings.config.is_broker {
-        bookmark.former_metadata = crate::quorum::former_metadata(&settings.data).await;
-    }
+    let bookmark = Bookmark::read(&settings.data).await;
     let node = Node::start(
         config(&settings, advertised),
         boot,
         incarnations.earlier(),
         limit_cap,
     )
-    .after_bookmark(bookmark.last_index())
+    .after_bookmarks(bookmark.reached())
     .after_recovery(bookmark.recovered_at());
     let sync_times = storage.sync_times();
     let guests = ConnectionLimits::new(settings.max_connections.clone(), descriptors.connections);
@@ -194,7 +191,7 @@ async fn run_node(
         remote,
         incarnations,
         bookmark,
-        bookmarked: Sender::new(&events, Event::Bookmarked),
+        events: Sender::new(&events, Event::Core),
         settings: settings.clone(),
         guests: guests.clone(),
         descriptors,

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_client::{Client, Whom};
 use highwater_core::health::{
     COMMIT_MARKERS, CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, FOREIGN_NODES, LAST_COMMITS,
-    LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES, PENDING_OFFSETS, QUARANTINED_REPLICAS,
-    SHORT_INTERNAL_TOPICS, STORE, UNREADABLE_OBJECTS, UNRECOVERED, UNRECOVERED_OBJECTS, WENT_BACK,
+    LATER_METADATA, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES, PENDING_OFFSETS,
+    QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, STORE, UNREADABLE_OBJECTS, UNRECOVERED,
+    UNRECOVERED_OBJECTS, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -92,9 +93,15 @@ impl Reports {
     /// Returns the replicas in a report, as `TOPIC-PARTITION@BROKER`.
     pub(crate) fn replicas(&self, report: &str) -> Vec<String> {
         self.entries(report)
-            .flat_map(|(partition, brokers)| {
-                brokers.iter().map(move |id| format!("{partition}@{id}"))
-            })
+            .flat_map(
+                |(partition, brokers)| match partition.starts_with(LATER_METADATA) {
+                    true => vec![partition.clone()],
+                    false => brokers
+                        .iter()
+                        .map(|id| format!("{partition}@{id}"))
+                        .collect(),
+                },
+            )
             .collect()
     }
 

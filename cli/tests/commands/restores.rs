@@ -129,3 +129,16 @@ fn a_lost_commit_fails_health_although_no_epoch_shows_it_and_the_log_has_grown_b
     node.ok("transactions fence app");
     wait_for_health(&node, HEALTHY);
 }
+
+#[test]
+fn a_recovery_that_leaves_out_later_metadata_fails_health_until_that_is_accepted() {
+    let node = while_stopped(Node::start("later-metadata"), "cp -a data backup");
+    let binary = env!("CARGO_BIN_EXE_highwater");
+    let node = while_stopped(
+        node,
+        &format!("'{binary}' recover server.properties --from backup >recovered"),
+    );
+    wait_for_health(&node, "metadata-rolled-back@1\"");
+    let node = while_stopped(node, "rm data/__cluster_metadata-0/*-rolled-back");
+    wait_for_health(&node, HEALTHY);
+}

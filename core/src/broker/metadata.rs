@@ -236,7 +236,10 @@ impl Broker {
             return false;
         }
         *turn.stage = Stage::Registered;
-        if let Some(bookmark) = self.session.bookmark.take() {
+        if let Some(bookmark) = turn
+            .image
+            .index_of_bookmarks(&self.session.earlier_bookmarks)
+        {
             self.replicas.check_directory(turn, bookmark);
         }
         self.replicas.start_timers(turn);

@@ -195,6 +195,7 @@ impl Controller {
             metadata_offset: turn.image.index.0 as i64,
             went_back_nodes: turn.evidence.own.went_back.clone(),
             foreign_nodes: turn.evidence.own.foreign.clone(),
+            later_metadata_nodes: turn.evidence.own.later_metadata.clone(),
             ..BrokerHeartbeatResponse::default()
         };
         if let Err(code) = self.check_broker(turn.image, id, request.broker_epoch) {
@@ -202,6 +203,8 @@ impl Controller {
             if turn.member(id).is_some() && !self.planned(turn.image).is_alive(id) {
                 self.hear(turn, id, request.current_metadata_offset);
                 if request.broker_epoch < 0 {
+                    turn.evidence
+                        .on_later_metadata(id, request.has_later_metadata);
                     self.note_supported(turn.image, request);
                 }
             }

@@ -4,15 +4,17 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
 use super::ElectedEnd;
-use super::bookmarks::{Bookmark, RecoveryPoint};
+use super::bookmarks::Bookmark;
 use super::lineage::{FormerLog, Lineage, Recovering};
+use super::recovery_point::RecoveryPoint;
 use super::state::Image;
 use crate::ids::{BrokerId, MetaIndex};
 use crate::wire::Str;
 use crate::wire::live::ImageExtension;
 use crate::wire::live::image_extension::{
-    ExtensionBookmark, ExtensionCommand, ExtensionElectedEnd, ExtensionFormerLog,
-    ExtensionInherited, ExtensionLastKnownElr, ExtensionLostDirectory, ExtensionRecovering,
+    ExtensionBookmark, ExtensionCommand, ExtensionElectedEnd, ExtensionFormerCommand,
+    ExtensionFormerLog, ExtensionInherited, ExtensionLastKnownElr, ExtensionLostDirectory,
+    ExtensionRecovering,
 };
 
 impl Image {
@@ -67,11 +69,17 @@ impl Image {
             let mut row = ExtensionBookmark::default();
             (row.broker_id, row.index) = (broker.0, bookmark.index.0 as i64);
             row.is_replaced = bookmark.is_replaced;
+            row.lost_index = bookmark.lost.map_or(0, |index| index.0 as i64);
             extension.bookmarks.push(row);
         }
-        if let Some(point) = lineage.recovery_point {
-            (extension.former_cluster_id, extension.founder_id) =
-                (point.cluster_id, point.founder.0);
+        if let Some(point) = &lineage.recovery_point {
+            extension.abandoned_cluster_id = point.abandoned;
+            for &(boot, sequence) in &*point.runs {
+                let mut row = ExtensionFormerCommand::default();
+                (row.boot, row.sequence) = (boot as i64, sequence as i64);
+                extension.former_commands.push(row);
+            }
+            extension.former_cluster_id = point.cluster_id;
             extension.former_index = point.index.0 as i64;
         }
         extension
@@ -96,14 +104,27 @@ impl Image {
         });
         let bookmarks = extension.bookmarks.iter().map(|row| {
             let (index, is_replaced) = (MetaIndex(row.index as u64), row.is_replaced);
-            (BrokerId(row.broker_id), Bookmark { index, is_replaced })
+            let lost = (row.lost_index > 0).then_some(MetaIndex(row.lost_index as u64));
+            (
+                BrokerId(row.broker_id),
+                Bookmark {
+                    index,
+                    is_replaced,
+                    lost,
+                },
+            )
         });
         self.lineage = Lineage {
             bookmarks: bookmarks.collect(),
-            recovery_point: (extension.former_index > 0).then_some(RecoveryPoint {
+            recovery_point: (extension.former_index > 0).then(|| RecoveryPoint {
+                abandoned: extension.abandoned_cluster_id,
+                runs: extension
+                    .former_commands
+                    .iter()
+                    .map(|row| (row.boot as u64, row.sequence as u64))
+                    .collect(),
                 cluster_id: extension.former_cluster_id,
                 index: MetaIndex(extension.former_index as u64),
-                founder: BrokerId(extension.founder_id),
             }),
             lost_directories: extension
                 .lost_directories

@@ -8,7 +8,8 @@ use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::bookmarks::{Bookmark, RecoveryPoint};
+use super::bookmarks::Bookmark;
+use super::recovery_point::RecoveryPoint;
 use super::state::{Image, PartitionImage};
 use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
@@ -19,7 +20,7 @@ use crate::time::Wall;
 use crate::wire::{Str, Uuid};
 
 /// The runs of commands that the image remembers. A point before them counts as another history's.
-const MAX_RUNS: usize = 1_000;
+pub(super) const MAX_RUNS: usize = 1_000;
 
 /// Metadata that is recovered may be older than the logs. It skips this many leader epochs, and producer ids, that they may contain.
 const SKIPPED_EPOCHS: i32 = 100_000;
@@ -273,6 +274,7 @@ impl Image {
         let recovering = core::mem::take(&mut self.lineage.recovering);
         let lost_directories = core::mem::take(&mut self.lineage.lost_directories);
         let bookmarks = core::mem::take(&mut self.lineage.bookmarks);
+        let recovery_point = self.as_recovery_point();
         let seconds = (now.0 / 1_000 - CLOCK_ORIGIN_S).clamp(0, 1 << 30);
         self.lineage = match keeps_public_id {
             true => Lineage {
@@ -314,12 +316,7 @@ impl Image {
         self.lineage.recovering = recovering;
         self.lineage.lost_directories = lost_directories;
         self.lineage.bookmarks = bookmarks;
-        let point = RecoveryPoint {
-            cluster_id: former,
-            index: self.index,
-            founder: config.broker,
-        };
-        self.lineage.recovery_point = (level >= TAGGED_FIELDS_METADATA_VERSION).then_some(point);
+        self.lineage.recovery_point = recovery_point;
         self.forget_store();
     }
 }

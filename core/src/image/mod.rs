@@ -10,6 +10,7 @@ mod internal_topics;
 mod lineage;
 mod names;
 mod reassignment;
+mod recovery_point;
 mod remote;
 mod snapshot;
 mod state;

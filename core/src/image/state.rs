@@ -5,7 +5,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::ElectedEnd;
-use super::bookmarks::Bookmark;
 use super::configs::ResourceType;
 use super::eligible::{Eligible, Logs};
 use super::lineage::Lineage;
@@ -215,9 +214,7 @@ impl Image {
                 );
             }
             Record::Bookmark(record) => {
-                let (index, is_replaced) = (MetaIndex(record.index as u64), false);
-                (self.lineage.bookmarks)
-                    .insert(BrokerId(record.broker_id), Bookmark { index, is_replaced });
+                self.apply_bookmark(BrokerId(record.broker_id), MetaIndex(record.index as u64))
             }
             Record::FeatureLevel(record) => {
                 self.features.insert(record.name.detach(), record.level);
@@ -358,13 +355,8 @@ impl Image {
         {
             self.lineage.on_directory_lost(id);
         }
-        if logs == Logs::Lost
-            && self.metadata_version() >= crate::command::TAGGED_FIELDS_METADATA_VERSION
-        {
-            let (index, is_replaced) = (self.index, true);
-            self.lineage
-                .bookmarks
-                .insert(id, Bookmark { index, is_replaced });
+        if logs == Logs::Lost {
+            self.replace_bookmark(id);
         }
         self.reset_eligible_broker(id, record.min_insync_replicas, logs);
         delta.brokers.push(id);

@@ -128,6 +128,7 @@ pub(crate) fn report_progress(turn: &mut Turn<'_>) {
     let request = BrokerHeartbeatRequest {
         broker_id: turn.me().0,
         broker_epoch: -1,
+        has_later_metadata: turn.evidence.own.later_metadata.contains(&turn.me().0),
         current_metadata_offset: turn.image.index.0 as i64,
         max_metadata_version: turn.options.max_metadata_version,
         ..BrokerHeartbeatRequest::default()

@@ -6,6 +6,7 @@
 //! no earlier, and who was deposed before that has heard of it by now, for the answer says how far the metadata went. Where
 //! the controller is away, followers vouch for their leaders: see [`crate::replica::Leader::judge_doubt`].
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -38,7 +39,9 @@ pub(crate) struct Session {
     pub(crate) incarnations: Vec<Uuid>,
     /// See [`Node::after_recovery`](crate::Node::after_recovery).
     pub(crate) recovered_at: Option<u64>,
-    /// The latest bookmark in the data directory. Until the registration, it is an earlier process's.
+    /// The bookmarks that earlier processes have left in the data directory.
+    pub(crate) earlier_bookmarks: Vec<String>,
+    /// This process's latest.
     pub(crate) bookmark: Option<MetaIndex>,
 }
 
@@ -52,6 +55,7 @@ impl Default for Session {
             probe: None,
             incarnations: Vec::new(),
             recovered_at: None,
+            earlier_bookmarks: Vec::new(),
             bookmark: None,
         }
     }
@@ -107,6 +111,7 @@ impl Session {
         turn.evidence.relayed = SuspectNodes {
             went_back: answer.went_back_nodes.clone(),
             foreign: answer.foreign_nodes.clone(),
+            later_metadata: answer.later_metadata_nodes.clone(),
         };
         let upto = u64::try_from(answer.metadata_offset).unwrap_or(0);
         // If this broker lags, it must come to the end of one answer before it begins with the next.
@@ -151,6 +156,8 @@ impl Session {
         before: QuorumRole,
     ) {
         turn.evidence.relayed = SuspectNodes::default();
+        let me = turn.me().0;
+        turn.evidence.own.later_metadata.retain(|id| *id == me);
         // A controller-only node leads no partition, and has nothing to doubt unless it is active.
         if turn.is_controller() || !turn.config.is_broker {
             self.on_own_command(turn, replicas);

@@ -161,10 +161,10 @@ impl Node {
         self
     }
 
-    /// Gives the index of the latest bookmark that earlier processes have left in the data directory. Unstable.
+    /// Gives the [bookmarks](Image::bookmark) that earlier processes have left in the data directory. Unstable.
     #[doc(hidden)]
-    pub fn after_bookmark(mut self, index: Option<u64>) -> Self {
-        self.broker.session.bookmark = index.map(crate::ids::MetaIndex);
+    pub fn after_bookmarks(mut self, bookmarks: Vec<alloc::string::String>) -> Self {
+        self.broker.session.earlier_bookmarks = bookmarks;
         self
     }
 
@@ -237,7 +237,7 @@ impl Node {
                 broker.replicas.table_mut().index_after(turn, log, range);
             }),
             Event::FetchThrottled(conn) => self.fetch_sessions.on_throttled(conn),
-            Event::Found(finding) => self.evidence.on_found(finding),
+            Event::Found(finding) => self.evidence.on_found(self.config.broker, finding),
             Event::Bookmarked(index) => {
                 self.turn(now, out, |broker, turn| broker.on_bookmarked(turn, index))
             }

@@ -26,12 +26,15 @@ pub(crate) struct SuspectNodes {
     pub(crate) went_back: Vec<i32>,
     /// The nodes of another cluster.
     pub(crate) foreign: Vec<i32>,
+    /// The nodes that report [`Finding::LaterMetadata`].
+    pub(crate) later_metadata: Vec<i32>,
 }
 
 impl Evidence {
-    pub(crate) fn on_found(&mut self, finding: Finding) {
+    pub(crate) fn on_found(&mut self, me: BrokerId, finding: Finding) {
         match finding {
             Finding::NewerLogs => self.has_newer_logs = true,
+            Finding::LaterMetadata(has_it) => self.on_later_metadata(me, has_it),
             Finding::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
             Finding::UnrecoveredObjects(directories) => self.unrecovered_objects = directories,
             Finding::Quarantined {
@@ -39,6 +42,11 @@ impl Evidence {
                 comparable,
             } => (self.unrecovered, self.comparable) = (unrecovered, comparable),
         }
+    }
+
+    pub(crate) fn on_later_metadata(&mut self, node: BrokerId, has_it: bool) {
+        self.own.later_metadata.retain(|id| *id != node.0);
+        self.own.later_metadata.extend(has_it.then_some(node.0));
     }
 
     pub(crate) fn on_went_back(&mut self, nodes: &[BrokerId]) {

@@ -3,6 +3,7 @@
 #[cfg(simulated)]
 pub(crate) mod audit;
 mod foreign;
+pub(crate) mod former;
 mod journal;
 mod members;
 mod recover;
@@ -32,7 +33,6 @@ pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
 use members::MemberLog;
 pub(crate) use members::voter_directory;
-pub(crate) use recover::former_metadata;
 pub use recover::{Recovered, Recovery, RecoveryKind, recover};
 
 /// What the voter reports.

@@ -23,6 +23,7 @@ use crate::config::settings::Settings;
 use crate::io::{clock, disk, entropy};
 use crate::peers::cluster_id::{self, ClusterId};
 use crate::storage::bookmark::{self, Bookmark};
+use crate::storage::unrecovered::Loss;
 use crate::storage::{claim, incarnations};
 use crate::tiering::Inventory;
 
@@ -119,6 +120,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         topics: image.topics.keys().map(ToString::to_string).collect(),
         ..Recovered::default()
     };
+    let is_overwritten = Bookmark::read(data).await.is_overwritten(&image);
     let (mut new_markers, needs_store) = (None, has_tiered_topic(&image));
     let (id, records) = if let RecoveryKind::Join(id) = options.kind {
         check_joiner(settings, &saved, id).await?;
@@ -179,6 +181,9 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         );
         let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
+        if let Some(own) = ClusterId::read(&data.join(FOLDER)).await {
+            image.abandon(own);
+        }
         if keeps_id {
             image.succeed(&former);
         }
@@ -224,9 +229,29 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         // Nothing tells whether the directory is older or newer than the recovered metadata.
         incarnations::forget(data).await?;
     }
+    if is_overwritten {
+        Loss::RolledBack
+            .mark(data, &format!("broker.{}", me.0))
+            .await?;
+    }
     found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
+    keep_bookmarks(data, found.set_aside.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)
+}
+
+/// A recovered cluster deletes the former one's bookmarks, but a corrected recovery needs them again.
+async fn keep_bookmarks(data: &Path, set_aside: Option<&Path>) -> io::Result<()> {
+    if let Some(directory) = set_aside {
+        Bookmark::read(data).await.copy_to(directory).await?;
+    }
+    for former in super::former::directories(data).await? {
+        Bookmark::read(&data.join(former))
+            .await
+            .copy_to(data)
+            .await?;
+    }
+    Ok(())
 }
 
 fn refuse(why: &str) -> io::Result<()> {
@@ -277,19 +302,6 @@ fn check_founder(
         }
         _ => Ok(()),
     }
-}
-
-/// Returns the metadata that recoveries have replaced on this node, as far as it can be read.
-pub(crate) async fn former_metadata(data: &Path) -> Vec<Image> {
-    let (folder, mut images) = (data.join(FOLDER), Vec::new());
-    for entry in disk::list(&folder).await.unwrap_or_default() {
-        if entry.name.starts_with("former.")
-            && let Ok((saved, _)) = journal::read_intact(&folder.join(entry.name)).await
-        {
-            images.push(saved.latest_image());
-        }
-    }
-    images
 }
 
 /// Replaces the files of the metadata directory, and returns the subdirectory that has copies of the former ones.

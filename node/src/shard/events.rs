@@ -13,7 +13,8 @@ use crate::{network, peers, quorum, tiering};
 /// All parts report through one channel, so the shard sees their events in the order in which they happened.
 #[derive(Debug)]
 pub(crate) enum Event {
-    Bookmarked(highwater_core::MetaIndex),
+    /// From a background task, for the core.
+    Core(CoreEvent),
     Network(network::Event),
     Peers(peers::Event),
     Storage(Completion),
@@ -70,7 +71,7 @@ impl Shard {
             Event::Quorum(quorum::Event::ListenerLost(broker)) => {
                 self.handle(CoreEvent::Lost(Lost::Listener(broker)));
             }
-            Event::Bookmarked(index) => self.handle(CoreEvent::Bookmarked(index)),
+            Event::Core(event) => self.handle(event),
             Event::Quorum(quorum::Event::Found(finding)) => self.handle(CoreEvent::Found(finding)),
             Event::Look(Look(look)) => look(&self.node, &self.storage),
             Event::Stop => {

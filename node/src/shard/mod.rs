@@ -32,7 +32,6 @@ use crate::runtime::time::{Alarm, mono};
 use crate::storage::Storage;
 use crate::storage::bookmark::Bookmark;
 use crate::storage::incarnations::Incarnations;
-use crate::storage::unrecovered::Loss;
 #[cfg(simulated)]
 use crate::telemetry::audit;
 use crate::telemetry::counts::Counts;
@@ -90,7 +89,7 @@ pub(crate) struct Own {
     pub(crate) remote: Remote,
     pub(crate) incarnations: Incarnations,
     pub(crate) bookmark: Bookmark,
-    pub(crate) bookmarked: Sender<highwater_core::MetaIndex>,
+    pub(crate) events: Sender<CoreEvent>,
 }
 
 impl Shard {
@@ -160,7 +159,7 @@ impl Shard {
     /// # Errors
     /// Why the node cannot go on.
     pub(crate) async fn run(mut self) -> Result<Option<i64>, String> {
-        let mut alarm = Alarm::default();
+        let (mut alarm, mut has_metadata) = (Alarm::default(), false);
         loop {
             let idle = self.storage.checkpoints_idle();
             let event = tokio::select! {
@@ -194,6 +193,14 @@ impl Shard {
                 );
                 let _ = serving.send(());
             }
+            if !has_metadata && self.node.image().cluster_id.is_some() {
+                has_metadata = true;
+                crate::quorum::former::watch(
+                    &self.own.settings,
+                    self.node.image(),
+                    self.own.events.clone(),
+                );
+            }
             if self.is_opening_logs && self.serving.is_none() && self.node.has_opened_logs() {
                 self.is_opening_logs = false;
                 tracing::info!(event = "logs_opened", "finished opening the logs");
@@ -211,16 +218,8 @@ impl Shard {
         let former = self
             .own
             .bookmark
-            .check(self.node.image(), self.own.bookmarked.clone());
+            .check(self.node.image(), self.own.events.clone());
         self.storage.quarantine_strays(former);
-        if self.own.bookmark.has_later_metadata {
-            tracing::error!(
-                event = "metadata_rolled_back",
-                "the cluster was recovered from older metadata than this node had; see docs/operations.md#recover-a-cluster"
-            );
-            self.storage
-                .mark_loss("metadata".to_owned(), Loss::RolledBack);
-        }
         if self.own.bookmark.is_lacking {
             tracing::error!(
                 event = "metadata_older_than_logs",

@@ -43,7 +43,7 @@ fn shard() -> Sender<network::Event> {
     let own = Own {
         incarnations: crate::storage::incarnations::Incarnations::default(),
         bookmark: crate::storage::bookmark::Bookmark::default(),
-        bookmarked: Sender::channel().0,
+        events: Sender::channel().0,
         remote: Remote::new(None, &Default::default(), 0, Sender::channel().0),
         guests: ConnectionLimits::new(settings.max_connections.clone(), 1),
         descriptors: Descriptors::share(1_000, 1),

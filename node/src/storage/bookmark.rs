@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use highwater_core::MetaIndex;
+use highwater_core::live::Event;
 use highwater_core::metadata::Image;
 use tokio::sync::mpsc;
 
@@ -17,6 +18,9 @@ use crate::io::{clock, task};
 use crate::runtime::Sender;
 
 const PREFIX: &str = "highwater-bookmark.";
+
+/// Contains the latest bookmark. A copy over the directory leaves the later empty files, but overwrites this one.
+const POSITION: &str = "highwater-position";
 
 /// Follows the cluster's id in an [`Image::bookmark`]. A file's name has a dot in its place.
 const SEPARATOR: &str = "/markers/";
@@ -40,6 +44,7 @@ pub(crate) struct Bookmark {
     data: PathBuf,
     /// What earlier processes have written, until it is checked.
     pub(super) earlier: Vec<String>,
+    position: String,
     /// The metadata has failed the check.
     pub(crate) is_lacking: bool,
     /// Set once the metadata has passed the check. Otherwise the files stay as they are, for the next start.
@@ -47,10 +52,6 @@ pub(crate) struct Bookmark {
     requested: Option<MetaIndex>,
     /// A log was written since the last request.
     pub(crate) has_writes: bool,
-    /// The metadata that `highwater recover` has replaced, until it is checked.
-    pub(crate) former_metadata: Vec<Image>,
-    /// The recovered metadata is older than that.
-    pub(crate) has_later_metadata: bool,
 }
 
 impl Bookmark {
@@ -58,41 +59,61 @@ impl Bookmark {
     pub(crate) async fn read(data: &Path) -> Self {
         let entries = disk::list(data).await.unwrap_or_default();
         let names = entries.iter().filter_map(|it| it.name.strip_prefix(PREFIX));
+        let position = disk::read_file(&data.join(POSITION))
+            .await
+            .unwrap_or_default();
         Self {
+            position: String::from_utf8_lossy(&position).into_owned(),
             data: data.to_path_buf(),
             earlier: names.map(|name| name.replacen('.', SEPARATOR, 1)).collect(),
             ..Self::default()
         }
     }
 
-    /// Returns the metadata index at which the directory was last used.
-    pub(crate) fn last_index(&self) -> Option<u64> {
-        let index = |bookmark: &String| bookmark.split('.').nth(1)?.parse().ok();
-        self.earlier.iter().filter_map(index).max()
-    }
-
-    pub(crate) fn is_recovered(&self) -> bool {
-        self.earlier.iter().any(|bookmark| bookmark == RECOVERED)
-    }
-
-    /// Returns [`Self::last_index`], if the cluster has been recovered since.
+    /// Returns the metadata index at which the directory was last used, if the cluster has been recovered since.
     pub(crate) fn recovered_at(&self) -> Option<u64> {
-        self.last_index().filter(|_| self.is_recovered())
+        let latest = self.earlier.iter().filter_map(|it| index(it)).max();
+        latest.filter(|_| self.earlier.iter().any(|bookmark| bookmark == RECOVERED))
+    }
+
+    /// Returns true for a bookmark after [`POSITION`]. Either a crash has interrupted its creation, or the other files went back.
+    fn is_ahead(&self, bookmark: &str) -> bool {
+        let [own, other] = [&self.position, bookmark].map(|it| it.split(SEPARATOR).next());
+        self.earlier.contains(&self.position)
+            && own == other
+            && index(bookmark) > index(&self.position)
+    }
+
+    /// Returns the bookmarks that the directory's other files are known to have reached.
+    pub(crate) fn reached(&self) -> Vec<String> {
+        self.earlier
+            .iter()
+            .filter(|it| !self.is_ahead(it))
+            .cloned()
+            .collect()
+    }
+
+    /// Returns true if the directory has a bookmark that neither its other files nor its metadata have reached.
+    pub(crate) fn is_overwritten(&self, image: &Image) -> bool {
+        self.earlier
+            .iter()
+            .any(|it| self.is_ahead(it) && image.lacks_bookmark(it))
+    }
+
+    pub(crate) async fn copy_to(&self, directory: &Path) -> io::Result<()> {
+        for bookmark in self.reached() {
+            create(directory, &bookmark).await?;
+        }
+        Ok(())
     }
 
     /// Looks for the earlier bookmarks in metadata that is up to date. Unless that lacks one, new ones replace them from now on.
     /// Returns the files of the clusters that this one was recovered from, for [`super::unrecovered::watch`].
-    pub(crate) fn check(&mut self, image: &Image, written: Sender<MetaIndex>) -> Vec<String> {
+    pub(crate) fn check(&mut self, image: &Image, written: Sender<Event>) -> Vec<String> {
         let prefix = format!("{}{SEPARATOR}", image.cluster_id.unwrap_or_default());
         let (own, former): (Vec<_>, Vec<_>) =
             (self.earlier.drain(..)).partition(|bookmark| bookmark.starts_with(&prefix));
         self.is_lacking = own.iter().any(|bookmark| image.lacks_bookmark(bookmark));
-        // Only at the first start, because the operator may have accepted the loss since.
-        let former_metadata = std::mem::take(&mut self.former_metadata);
-        self.has_later_metadata = own.is_empty()
-            && former_metadata
-                .iter()
-                .any(|former| image.was_recovered_before(former));
         if !self.is_lacking {
             let (writer, queue) = mpsc::unbounded_channel();
             task::spawn(write(self.data.clone(), own, queue, written));
@@ -136,6 +157,10 @@ pub(crate) async fn mark_recovered(data: &Path) -> io::Result<String> {
     Ok(file_name(RECOVERED))
 }
 
+fn index(bookmark: &str) -> Option<u64> {
+    bookmark.split('.').nth(1)?.parse().ok()
+}
+
 fn file_name(bookmark: &str) -> String {
     format!("{PREFIX}{}", bookmark.replacen(SEPARATOR, ".", 1))
 }
@@ -144,9 +169,9 @@ async fn write(
     data: PathBuf,
     mut stored: Vec<String>,
     mut queue: mpsc::UnboundedReceiver<Request>,
-    written: Sender<MetaIndex>,
+    written: Sender<Event>,
 ) {
-    let (mut previous, mut failed) = (clock::mono(), None);
+    let (mut previous, mut failed, mut complete) = (clock::mono(), None, None);
     loop {
         let Some(mut latest) = (match failed.take() {
             None => queue.recv().await,
@@ -166,10 +191,17 @@ async fn write(
                 () = clock::sleep(due.saturating_sub(clock::mono())) => break,
             }
         }
-        if stored.contains(&latest.bookmark) {
+        if complete == Some(latest.index) {
             continue;
         }
-        let created = create(&data, &latest.bookmark).await;
+        // A failed attempt can leave its file too.
+        stored.retain(|earlier| *earlier != latest.bookmark);
+        stored.push(latest.bookmark.clone());
+        let created = async {
+            create(&data, &latest.bookmark).await?;
+            super::replace(&data.join(POSITION), latest.bookmark.as_bytes()).await
+        }
+        .await;
         previous = clock::mono();
         // The earlier bookmarks stay valid meanwhile.
         if created.is_err() {
@@ -179,8 +211,9 @@ async fn write(
             });
             continue;
         }
-        let _ = written.send(latest.index);
-        for earlier in std::mem::replace(&mut stored, vec![latest.bookmark]) {
+        let _ = written.send(Event::Bookmarked(latest.index));
+        complete = Some(latest.index);
+        for earlier in stored.drain(..stored.len() - 1) {
             let _ = disk::remove_file(&data.join(file_name(&earlier))).await;
         }
     }
@@ -191,4 +224,33 @@ async fn create(data: &Path, bookmark: &str) -> io::Result<()> {
     let file = File::open_in_background(&path, Open::Create).await?;
     file.sync().await?;
     disk::sync_dir(data).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bookmark_after_the_position_file_is_not_reached() {
+        let earlier = Vec::from(
+            [
+                "a/markers/history.4.1.4",
+                "b/markers/history.9.1.9",
+                "a/markers/history.8.1.8",
+            ]
+            .map(String::from),
+        );
+        for (position, count) in [
+            (&*earlier[0], 2),
+            (&earlier[2], 3),
+            ("a/markers/history.1.corrupt", 3),
+        ] {
+            let bookmark = Bookmark {
+                earlier: earlier.clone(),
+                position: position.into(),
+                ..Bookmark::default()
+            };
+            assert_eq!(bookmark.reached(), earlier[..count]);
+        }
+    }
 }

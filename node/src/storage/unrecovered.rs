@@ -51,7 +51,7 @@ pub(crate) enum Loss {
 }
 
 impl Loss {
-    pub(super) async fn mark(self, data: &Path, log: &str) -> io::Result<()> {
+    pub(crate) async fn mark(self, data: &Path, log: &str) -> io::Result<()> {
         let (directory, name) = match self {
             Self::Diverged => (data.join(log), DIVERGED.to_owned()),
             Self::RolledBack => (data.to_path_buf(), with_end(log, ROLLED_BACK)),

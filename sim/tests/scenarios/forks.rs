@@ -556,3 +556,27 @@ fn a_leader_reports_a_follower_whose_other_partition_has_restarted_with_it() {
             );
         });
 }
+
+#[test]
+fn a_snapshot_is_reported_also_after_a_start_on_an_empty_disk() {
+    let simulation = Simulation::new().seeds(1).nodes(4).topic("t", 1);
+    simulation
+        .configure(|settings| separate_roles(settings, 1))
+        .run(async |cluster| {
+            move_to(&cluster, &[2]).await;
+            let snapshot = fault::copy_disk(cluster.machine(2));
+            cluster.produce("t", "key", "value").await;
+            sleep(4 * SECOND).await;
+            stop(&cluster, &[2]).await;
+            fault::wipe(cluster.machine(2));
+            cluster.restart(2);
+            sleep(5 * SECOND).await;
+            stop(&cluster, &[2]).await;
+            restore(&cluster, &[2], &[snapshot]);
+            sleep(5 * SECOND).await;
+            assert_eq!(
+                reported(&cluster, 2, UNRECOVERED).await,
+                "broker.2-rolled-back"
+            );
+        });
+}

@@ -16,9 +16,11 @@ impl Replicas {
             return;
         };
         if expected.is_replaced {
-            // The controller counts on none of its logs. But if a restore was undone, they have records that no leader has seen.
+            // If a restore was undone, its logs have records that no leader has seen.
             self.continuity.on_directory_replaced();
-        } else if let Some(partition) = dependent_partition(turn.image, broker) {
+        }
+        let went_back = !expected.is_replaced || expected.lost > Some(found);
+        if went_back && let Some(partition) = dependent_partition(turn.image, broker) {
             turn.notice(Notice::BrokerRolledBack { broker, partition });
         }
     }
@@ -29,7 +31,8 @@ fn dependent_partition(image: &Image, broker: BrokerId) -> Option<Str> {
     image.topics.iter().find_map(|(name, topic)| {
         let (number, _) = (0..).zip(&topic.partitions).find(|(number, partition)| {
             let key = (topic.id, *number);
-            partition.isr.contains(&broker)
+            // A copy that is known to be lost has its own report.
+            partition.isr.contains(&broker) && partition.last_in_sync.is_none()
                 || partition.leader.is_none()
                     && image.complete_outside_isr(key).any(|id| id == broker)
                 || image

@@ -43,6 +43,8 @@ pub struct BrokerHeartbeatRequest {
     pub last_copies: Vec<LastCopy>,
     /// Versions 0+, tag 9008. Highwater's own.
     pub bookmark: i64,
+    /// Versions 0+, tag 9009. Highwater's own.
+    pub has_later_metadata: bool,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -63,6 +65,7 @@ impl Default for BrokerHeartbeatRequest {
             corrupt_logs: Vec::new(),
             last_copies: Vec::new(),
             bookmark: 0,
+            has_later_metadata: false,
         }
     }
 }
@@ -87,6 +90,7 @@ impl Part for BrokerHeartbeatRequest {
             corrupt_logs: Vec::new(),
             last_copies: Vec::new(),
             bookmark: 0,
+            has_later_metadata: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -101,6 +105,7 @@ impl Part for BrokerHeartbeatRequest {
                 9006 => it.corrupt_logs = r.array(true, v)?,
                 9007 => it.last_copies = r.array(true, v)?,
                 9008 => it.bookmark = r.i64()?,
+                9009 => it.has_later_metadata = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -176,6 +181,11 @@ impl Part for BrokerHeartbeatRequest {
         if self.bookmark != 0 {
             let tag = w.open_tag(&tags, 9008);
             w.i64(self.bookmark);
+            w.close_tag(tag)?;
+        }
+        if self.has_later_metadata {
+            let tag = w.open_tag(&tags, 9009);
+            w.bool(self.has_later_metadata);
             w.close_tag(tag)?;
         }
         Ok(())

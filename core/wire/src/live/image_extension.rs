@@ -42,7 +42,9 @@ pub struct ImageExtension {
     /// Versions 0+, tag 6.
     pub former_index: i64,
     /// Versions 0+, tag 7.
-    pub founder_id: i32,
+    pub former_commands: Vec<ExtensionFormerCommand>,
+    /// Versions 0+, tag 8.
+    pub abandoned_cluster_id: Uuid,
 }
 
 impl Part for ImageExtension {
@@ -63,7 +65,8 @@ impl Part for ImageExtension {
             bookmarks: Vec::new(),
             former_cluster_id: Uuid::ZERO,
             former_index: 0,
-            founder_id: 0,
+            former_commands: Vec::new(),
+            abandoned_cluster_id: Uuid::ZERO,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -75,7 +78,8 @@ impl Part for ImageExtension {
                 4 => it.bookmarks = r.array(true, v)?,
                 5 => it.former_cluster_id = r.uuid()?,
                 6 => it.former_index = r.i64()?,
-                7 => it.founder_id = r.i32()?,
+                7 => it.former_commands = r.array(true, v)?,
+                8 => it.abandoned_cluster_id = r.uuid()?,
                 _ => r.skip_tag(),
             }
         }
@@ -125,9 +129,14 @@ impl Part for ImageExtension {
             w.i64(self.former_index);
             w.close_tag(tag)?;
         }
-        if self.founder_id != 0 {
+        if !self.former_commands.is_empty() {
             let tag = w.open_tag(&tags, 7);
-            w.i32(self.founder_id);
+            w.array(true, v, &self.former_commands)?;
+            w.close_tag(tag)?;
+        }
+        if self.abandoned_cluster_id != Uuid::ZERO {
+            let tag = w.open_tag(&tags, 8);
+            w.uuid(self.abandoned_cluster_id);
             w.close_tag(tag)?;
         }
         Ok(())
@@ -279,16 +288,19 @@ pub struct ExtensionBookmark {
     pub index: i64,
     /// Versions 0+.
     pub is_replaced: bool,
+    /// Versions 0+.
+    pub lost_index: i64,
 }
 
 impl Part for ExtensionBookmark {
-    const LEAST: usize = 14;
+    const LEAST: usize = 22;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
         let it = Self {
             broker_id: r.i32()?,
             index: r.i64()?,
             is_replaced: r.bool()?,
+            lost_index: r.i64()?,
         };
         r.skip_tags()?;
         Ok(it)
@@ -298,6 +310,37 @@ impl Part for ExtensionBookmark {
         w.i32(self.broker_id);
         w.i64(self.index);
         w.bool(self.is_replaced);
+        w.i64(self.lost_index);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionFormerCommand` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionFormerCommand {
+    /// Versions 0+.
+    pub boot: i64,
+    /// Versions 0+.
+    pub sequence: i64,
+}
+
+impl Part for ExtensionFormerCommand {
+    const LEAST: usize = 17;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            boot: r.i64()?,
+            sequence: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i64(self.boot);
+        w.i64(self.sequence);
         w.no_tags();
         Ok(())
     }
