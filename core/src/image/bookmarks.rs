@@ -59,23 +59,21 @@ impl Image {
 
     /// Returns how far a directory with these [bookmarks](Self::bookmark) has followed this history, if they show that.
     pub(crate) fn index_of_bookmarks(&self, bookmarks: &[String]) -> Option<MetaIndex> {
-        let latest_of = |cluster_id| {
-            let own = bookmarks
-                .iter()
-                .filter(|it| it.starts_with(&Marker::directory(cluster_id)));
-            own.filter_map(|it| match Marker::parse(it)? {
-                Marker::History(at, _) => Some(at.index),
-                _ => None,
-            })
-            .max()
+        let latest_in = |prefix: &str| {
+            let found = bookmarks.iter().filter(|it| it.starts_with(prefix));
+            found
+                .filter_map(|it| match Marker::parse(it)? {
+                    Marker::History(at, _) => Some(at.index),
+                    _ => None,
+                })
+                .max()
         };
-        latest_of(self.cluster_id?).or_else(|| {
-            // Beyond that point, another cluster's indexes are unrelated to this one's.
+        latest_in(&Marker::directory(self.cluster_id?)).or_else(|| {
+            // A recovered cluster continues the indexes of its ancestors, up to this point.
             let point = self.lineage.recovery_point.as_ref()?;
-            let has_any = bookmarks.iter().any(|it| Marker::parse(it).is_some());
-            has_any.then(|| {
-                latest_of(point.cluster_id).map_or(point.index, |index| index.min(point.index))
-            })
+            let index =
+                latest_in(&Marker::directory(point.cluster_id)).or_else(|| latest_in(""))?;
+            Some(index.min(point.index))
         })
     }
 

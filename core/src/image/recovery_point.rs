@@ -210,6 +210,7 @@ mod tests {
             recovered.index_of_bookmarks(&found[..1]),
             Some(backup.index)
         );
+        assert_eq!(fork.index_of_bookmarks(&found[1..]), Some(MetaIndex(7)));
         for (record, counts) in [
             (bookmark(1, 3), false),
             (bookmark(1, 4), true),

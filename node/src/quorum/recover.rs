@@ -120,7 +120,10 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         topics: image.topics.keys().map(ToString::to_string).collect(),
         ..Recovered::default()
     };
-    let is_overwritten = Bookmark::read(data).await.is_overwritten(&image);
+    let own = Bookmark::read(data).await;
+    let is_rolled_back = own.is_overwritten(&image)
+        || own.is_behind(&Bookmark::read(from).await)
+            && claim::check_owner(from, me.0).await.is_ok();
     let (mut new_markers, needs_store) = (None, has_tiered_topic(&image));
     let (id, records) = if let RecoveryKind::Join(id) = options.kind {
         check_joiner(settings, &saved, id).await?;
@@ -229,7 +232,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         // Nothing tells whether the directory is older or newer than the recovered metadata.
         incarnations::forget(data).await?;
     }
-    if is_overwritten {
+    if is_rolled_back {
         Loss::RolledBack
             .mark(data, &format!("broker.{}", me.0))
             .await?;

@@ -86,6 +86,10 @@ impl Bookmark {
 
     /// Returns the bookmarks that the directory's other files are known to have reached.
     pub(crate) fn reached(&self) -> Vec<String> {
+        // A copy may have left out empty files.
+        if self.earlier.iter().all(|it| index(it).is_none()) && index(&self.position).is_some() {
+            return vec![self.position.clone()];
+        }
         self.earlier
             .iter()
             .filter(|it| !self.is_ahead(it))
@@ -98,6 +102,11 @@ impl Bookmark {
         self.earlier
             .iter()
             .any(|it| self.is_ahead(it) && image.lacks_bookmark(it))
+    }
+
+    /// Returns true if another copy of this directory has a later bookmark.
+    pub(crate) fn is_behind(&self, other: &Self) -> bool {
+        self.is_ahead(&other.position)
     }
 
     pub(crate) async fn copy_to(&self, directory: &Path) -> io::Result<()> {
@@ -240,6 +249,11 @@ mod tests {
             ]
             .map(String::from),
         );
+        let incomplete = Bookmark {
+            position: earlier[0].clone(),
+            ..Bookmark::default()
+        };
+        assert_eq!(incomplete.reached(), earlier[..1]);
         for (position, count) in [
             (&*earlier[0], 2),
             (&earlier[2], 3),
