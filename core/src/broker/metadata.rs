@@ -156,8 +156,8 @@ impl Broker {
             }
         }
         if joined {
-            self.replicas.on_all_partitions(turn);
-            self.replicas.on_registered(turn);
+            self.replicas
+                .on_registered(turn, &self.session.earlier_bookmarks);
             self.announce(turn);
         } else {
             for &(topic, number) in &delta.partitions {
@@ -214,12 +214,12 @@ impl Broker {
         self.on_broker_configs(turn);
         let joined = self.maybe_registered(turn);
         let updates_roles = true;
-        mutant!(RestoredIgnored => updates_roles = joined);
-        if updates_roles {
-            self.replicas.on_all_partitions(turn);
-        }
+        mutant!(RestoredIgnored => updates_roles = false);
         if joined {
-            self.replicas.on_registered(turn);
+            self.replicas
+                .on_registered(turn, &self.session.earlier_bookmarks);
+        } else if updates_roles {
+            self.replicas.on_all_partitions(turn);
         }
         self.session.on_metadata(turn, &mut self.replicas);
         self.on_topics(turn);
@@ -236,12 +236,6 @@ impl Broker {
             return false;
         }
         *turn.stage = Stage::Registered;
-        if let Some(bookmark) = turn
-            .image
-            .index_of_bookmarks(&self.session.earlier_bookmarks)
-        {
-            self.replicas.check_directory(turn, bookmark);
-        }
         self.replicas.start_timers(turn);
         let broker_epoch = broker.epoch;
         turn.note(Note::Registered { broker_epoch });

@@ -44,8 +44,11 @@ impl Image {
     pub(super) fn replace_bookmark(&mut self, broker: BrokerId) {
         if self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION {
             let known = self.lineage.bookmarks.get(&broker);
-            let lost =
-                known.and_then(|known| known.lost.or((!known.is_replaced).then_some(known.index)));
+            let lost = known.and_then(|known| {
+                known
+                    .lost
+                    .or_else(|| (!known.is_replaced).then_some(known.index))
+            });
             (self.lineage.bookmarks).insert(
                 broker,
                 Bookmark {

@@ -58,7 +58,7 @@ impl Image {
     ///
     /// Nodes that stop one after another always differ by their last entries, so those alone do not count. Unstable.
     #[doc(hidden)]
-    pub fn was_recovered_before(&self, former: &Image) -> bool {
+    pub fn was_recovered_before(&self, former: &Self) -> bool {
         let Some(point) = &self.lineage.recovery_point else {
             return false;
         };
@@ -94,7 +94,7 @@ impl Image {
         None
     }
 
-    fn lacks_partitions_of(&self, other: &Image) -> bool {
+    fn lacks_partitions_of(&self, other: &Self) -> bool {
         other.topics.values().any(|topic| {
             self.topic_by_id(topic.id)
                 .is_none_or(|(_, own)| own.partitions.len() < topic.partitions.len())
@@ -102,7 +102,7 @@ impl Image {
     }
 
     /// Compares the configs that can delete records.
-    fn lacks_configs_of(&self, other: &Image) -> bool {
+    fn lacks_configs_of(&self, other: &Self) -> bool {
         let [own, others] = [self, other].map(|image| {
             image
                 .configs

@@ -18,11 +18,7 @@ type Key = (Uuid, i32);
 /// Equality and hash ignore them. They decide whether a log is quarantined and whether a rollback is reported, so a model may
 /// explore only one of those outcomes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Continuity {
-    partitions: BTreeMap<Key, Leadership>,
-    /// This broker has run on another directory since it last ran on this one, so the ISR's history is not that of its logs.
-    pub(super) is_directory_replaced: bool,
-}
+pub(super) struct Continuity(BTreeMap<Key, Leadership>);
 
 #[derive(Clone, Copy, Debug)]
 struct Leadership {
@@ -46,7 +42,7 @@ impl Continuity {
     ) {
         let (leader, epoch) = (placed.leader, placed.leader_epoch);
         let has_replica = placed.replicas.contains(&me);
-        let before = self.partitions.get(&key);
+        let before = self.0.get(&key);
         let removed_in =
             (!has_replica).then(|| before.and_then(|one| one.removed_in).unwrap_or(term));
         let is_interrupted = match before {
@@ -72,39 +68,35 @@ impl Continuity {
             is_interrupted,
             isr_epoch: (placed.isr.contains(&me).then_some(epoch)).or_else(|| before?.isr_epoch),
         };
-        self.partitions.insert(key, leadership);
+        self.0.insert(key, leadership);
     }
 
+    /// The broker has run on another directory since it last ran on this one, so the ISR's history is not that of its logs.
     pub(super) fn on_directory_replaced(&mut self) {
-        self.is_directory_replaced = true;
-        self.partitions
+        self.0
             .values_mut()
             .for_each(|last| last.is_interrupted = true);
     }
 
     pub(super) fn partitions(&self) -> impl Iterator<Item = Key> + '_ {
-        self.partitions.keys().copied()
+        self.0.keys().copied()
     }
 
     /// Returns true if a partition's leader may lack committed records of this broker's replica.
     pub(super) fn is_interrupted(&self, key: Key) -> bool {
-        self.partitions
-            .get(&key)
-            .is_some_and(|last| last.is_interrupted)
+        self.0.get(&key).is_some_and(|last| last.is_interrupted)
     }
 
     /// Returns true if this broker's replica has been in the ISR in this leader epoch, or a later one.
     pub(super) fn was_in_isr_since(&self, key: Key, epoch: Epoch) -> bool {
-        self.partitions
+        self.0
             .get(&key)
             .is_some_and(|last| last.isr_epoch >= Some(epoch))
     }
 
     /// Forgets a partition. Returns [`Self::is_interrupted`].
     pub(super) fn remove(&mut self, key: Key) -> bool {
-        self.partitions
-            .remove(&key)
-            .is_some_and(|last| last.is_interrupted)
+        self.0.remove(&key).is_some_and(|last| last.is_interrupted)
     }
 }
 

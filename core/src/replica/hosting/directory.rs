@@ -1,29 +1,25 @@
 //! Compares the data directory with the bookmark in the metadata, when the broker has registered and before it opens a log.
 
-use super::Replicas;
-use crate::ids::{BrokerId, MetaIndex};
+use alloc::string::String;
+
+use crate::ids::BrokerId;
 use crate::image::Image;
 use crate::names::folder;
 use crate::note::Notice;
 use crate::turn::Turn;
 use crate::wire::Str;
 
-impl Replicas {
-    /// `found` is the latest bookmark in the directory.
-    pub(crate) fn check_directory(&mut self, turn: &mut Turn<'_>, found: MetaIndex) {
-        let broker = turn.me();
-        let Some(expected) = turn.image.bookmark_after(broker, found) else {
-            return;
-        };
-        if expected.is_replaced {
-            // If a restore was undone, its logs have records that no leader has seen.
-            self.continuity.on_directory_replaced();
-        }
-        let went_back = !expected.is_replaced || expected.lost > Some(found);
-        if went_back && let Some(partition) = dependent_partition(turn.image, broker) {
-            turn.notice(Notice::BrokerRolledBack { broker, partition });
-        }
+/// Reports a directory with these `bookmarks` if it went back. Returns true if the broker has run on another directory since.
+pub(super) fn check_directory(turn: &mut Turn<'_>, bookmarks: &[String]) -> bool {
+    let (broker, found) = (turn.me(), turn.image.index_of_bookmarks(bookmarks));
+    let Some(expected) = found.and_then(|found| turn.image.bookmark_after(broker, found)) else {
+        return false;
+    };
+    let went_back = !expected.is_replaced || expected.lost > found;
+    if went_back && let Some(partition) = dependent_partition(turn.image, broker) {
+        turn.notice(Notice::BrokerRolledBack { broker, partition });
     }
+    expected.is_replaced
 }
 
 /// Returns a partition that still takes the broker's replica for complete, because no other has taken over.

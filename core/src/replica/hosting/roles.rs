@@ -1,8 +1,10 @@
 //! Creates replicas, and makes them lead or follow, as the metadata says.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::directory::check_directory;
 use super::removal::open_operation;
 use super::{Removal, Replicas};
 use crate::effect::{Cut, Effect, SegmentOp};
@@ -221,15 +223,19 @@ impl Replicas {
         id
     }
 
-    /// Handles this process's registration, after [`Self::on_all_partitions`]. After a crash, a replica that shares the ISR with another
-    /// is unverified.
-    pub(crate) fn on_registered(&mut self, turn: &mut Turn<'_>) {
+    /// Handles this process's registration, and opens the logs. After a crash, a replica that shares the ISR with another is unverified.
+    /// `bookmarks` are those that earlier processes have left in the data directory.
+    pub(crate) fn on_registered(&mut self, turn: &mut Turn<'_>, bookmarks: &[String]) {
+        // If a restore was undone, the logs have records that no leader has seen.
+        let was_put_back = check_directory(turn, bookmarks);
+        if was_put_back {
+            self.continuity.on_directory_replaced();
+        }
+        self.on_all_partitions(turn);
         self.table.begin_startup(turn);
         self.remove_past_replicas(turn);
-        if self.continuity.is_directory_replaced {
-            self.table
-                .iter_mut()
-                .for_each(|partition| partition.epoch_check.was_put_back = true);
+        for partition in self.table.iter_mut() {
+            partition.epoch_check.was_put_back = was_put_back;
         }
         let (me, image) = (turn.me(), turn.image);
         if turn.boot.stopped_epoch.is_some() && image.may_have_started_cleanly(me) {
