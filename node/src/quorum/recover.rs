@@ -121,7 +121,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         ..Recovered::default()
     };
     let own = Bookmark::read(data).await;
-    let is_rolled_back = own.is_overwritten(&image)
+    let is_rolled_back = from == data && own.is_overwritten(&image)
         || own.is_behind(&Bookmark::read(from).await)
             && claim::check_owner(from, me.0).await.is_ok();
     let (mut new_markers, needs_store) = (None, has_tiered_topic(&image));
