@@ -224,7 +224,7 @@ def test_a_replica_of_another_history_is_quarantined_although_the_epochs_agree(c
     for node in restored:
         recover(node, "--join", join_id)
     cluster.start()
-    eventually("health fails", lambda: "unrecovered replicas" in health(intact))
+    eventually("health fails", lambda: "unrecovered replicas" in health(intact) and any(intact.data.glob("t-0.*-overruled")))
     segments = [segment.read_bytes() for segment in intact.data.glob("t-0.*-overruled/*.log")]
     assert any(b"original" in segment for segment in segments)
 
@@ -292,7 +292,9 @@ def test_health_fails_while_a_group_is_beyond_the_log_end(nodes):
 def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_removed(binary, tmp_path):
     node = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1})
     try:
-        node.start().stop()
+        position = node.start().data / "highwater-position"
+        eventually("it has a bookmark", position.exists)
+        node.stop()
         shutil.copytree(node.data, tmp_path / "backup")
         create(node.start(), "t")
         produce(node, "t", ["0"])
@@ -305,6 +307,7 @@ def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_r
         node.start()
         eventually("health fails", lambda: "unrecovered replicas" in health(node))
         shutil.rmtree(next(node.data.glob("t-0.*-stray")))
+        next(node.data.glob("broker.*-rolled-back")).unlink()
         eventually("health passes", lambda: not health(node))
     finally:
         node.close()
