@@ -298,7 +298,11 @@ fn rolled_back_leader_is_reported(retention_bytes: &'static str, expected: &'sta
             for node in 2..=4 {
                 names += &reported(&cluster, node, UNRECOVERED).await;
             }
-            assert_eq!(names.matches("t-0-rolled-back").count(), 1, "{names}");
+            // Which brokers also report their bookmarks depends on the order of their registrations.
+            for node in 2..=4 {
+                names = names.replace(&format!("broker.{node}-rolled-back"), "");
+            }
+            assert_eq!(names.trim_matches(','), "t-0-rolled-back");
         }
         assert_eq!(offsets(&cluster).await, expected);
     });
@@ -362,7 +366,6 @@ fn a_replica_that_moves_away_quarantines_the_last_copy_of_an_object() {
 fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
     simulation().run(async |cluster| {
         create(&cluster, &[]).await;
-        let mut has_failed = false;
         for fail_per_million in [0, 500_000, 0] {
             store::set_knobs(store::StoreKnobs {
                 fail_per_million,
@@ -370,14 +373,8 @@ fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
             });
             produce(&cluster, 5).await;
             sleep(10 * SECOND).await;
-            // After three failures of its writer, the next broker takes over the marker without a broker's id.
-            has_failed |= fail_per_million > 0;
-            let mut keys = store::contended();
-            keys.retain(|key| {
-                !(has_failed && key.contains("/history.") && key.matches('.').count() == 3)
-            });
-            assert_eq!(Vec::from_iter(keys), [""; 0]);
         }
+        assert_eq!(Vec::from_iter(store::contended()), [""; 0]);
         // Release 0.3.0 reads only the first.
         let markers = store::objects().into_keys();
         let markers = Vec::from_iter(markers.filter(|key| key.contains("/markers/history.")));
