@@ -208,7 +208,8 @@ pub enum Outcome {
 pub enum Finding {
     /// The data directory's logs are newer than the cluster's metadata. Its configs may be outdated, so retention and compaction stop.
     NewerLogs,
-    /// Whether this node had later metadata than the cluster was recovered from, and no operator has accepted that.
+    /// Whether this node has evidence of later metadata than the cluster's, whose loss no operator has accepted. While any node has,
+    /// retention and compaction stop on all brokers.
     LaterMetadata(bool),
     /// The nodes of another cluster that are trying to reach this one. They may be of its later history.
     ForeignNodes(Vec<BrokerId>),

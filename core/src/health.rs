@@ -173,11 +173,9 @@ pub(crate) fn report(
         }
         FOREIGN_NODES => node_ids([&evidence.own.foreign, &evidence.relayed.foreign]),
         UNRECOVERED => {
-            let nodes = [&evidence.own, &evidence.relayed]
-                .into_iter()
-                .flat_map(|nodes| &nodes.later_metadata);
             let files = alloc::collections::BTreeSet::from_iter(
-                nodes.map(|id| format!("{LATER_METADATA}@{id}")),
+                turn.later_metadata_nodes()
+                    .map(|id| format!("{LATER_METADATA}@{id}")),
             );
             let later =
                 (evidence.comparable.iter()).filter(|log| may_be_of_lost_partition(image, log));

@@ -1,6 +1,7 @@
 //! Checks each promise of a node at the moment at which the node makes it. No fault has to follow for a broken one to show.
 
 mod bookmarks;
+mod cleanup;
 mod commits;
 mod duties;
 mod logs;
@@ -128,6 +129,7 @@ impl Audit {
             Step::Effects(node, effects) => effects.iter().try_for_each(|effect| {
                 self.logs.on_effect(me, node, effect);
                 self.bookmarks.on_effect(me, effect)?;
+                cleanup::on_effect(node, effect)?;
                 self.objects.on_effect(node, effect)?;
                 self.rights.on_effect(me, node, effect)?;
                 self.commits.on_effect(me, node, effect)

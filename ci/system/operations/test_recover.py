@@ -11,7 +11,7 @@ from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from support.roles import Roles
 from system.clients.librdkafka import cluster as metadata
-from system.clients.librdkafka import commit, consume, consumer, create, produce
+from system.clients.librdkafka import commit, consume, consumer, create, produce, watermarks
 
 
 def recover(node, *words, code=0):
@@ -308,6 +308,7 @@ def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_r
         eventually("health fails", lambda: "unrecovered replicas" in health(node))
         shutil.rmtree(next(node.data.glob("t-0.*-stray")))
         next(node.data.glob("broker.*-rolled-back")).unlink()
+        (node.data / "__cluster_metadata-0" / "metadata-rolled-back").unlink()
         eventually("health passes", lambda: not health(node))
     finally:
         node.close()
@@ -416,3 +417,21 @@ def test_a_recovery_by_root_keeps_the_directorys_owner(nodes):
         os.chown(path, 1234, 1234)
     recover(node)
     assert {(path.stat().st_uid, path.stat().st_gid) for path in node.data.rglob("*")} == {(1234, 1234)}
+
+
+def test_followers_compare_their_logs_before_a_recovered_leader_applies_retention(cluster):
+    first, *others = cluster.nodes.values()
+    create(cluster, "t", 1, 3, retention_ms=1)
+    produce(cluster, "t", ["expired"])
+    cluster.kill()
+    join_id = recover(first)["join_id"]
+    for node in others:
+        recover(node, "--join", join_id)
+    for node in cluster.nodes.values():
+        node.settings["log.retention.check.interval.ms"] = 1
+    cluster.start()
+    eventually("the ISR is complete", lambda: len(metadata(cluster, "t").topics["t"].partitions[0].isrs) == 3)
+    assert not any(any(node.data.glob("*-overruled")) for node in cluster.nodes.values())
+    for node in cluster.nodes.values():
+        (node.data / "__cluster_metadata-0" / "metadata-rolled-back").unlink(missing_ok=True)
+    eventually("retention resumes", lambda: watermarks(cluster, "t") == (1, 1))

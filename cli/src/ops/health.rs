@@ -270,6 +270,12 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
             !unrecovered.is_empty(),
         ),
         (
+            "suspended retention and compaction (see docs/operations.md#later-metadata)",
+            unrecovered
+                .iter()
+                .any(|it| it.starts_with(highwater_core::health::LATER_METADATA)),
+        ),
+        (
             "unrecovered objects (see docs/operations.md#unrecovered-objects)",
             !unrecovered_objects.is_empty(),
         ),

@@ -142,3 +142,55 @@ fn a_recovery_that_leaves_out_later_metadata_fails_health_until_that_is_accepted
     let node = while_stopped(node, "rm data/__cluster_metadata-0/*-rolled-back");
     wait_for_health(&node, HEALTHY);
 }
+
+#[test]
+fn a_recovery_reports_later_metadata_of_which_only_a_bookmark_is_left() {
+    let node = while_stopped(Node::start("later-bookmark"), "cp -a data backup");
+    node.pipe("produce t", "first\n");
+    let recover = format!(
+        "'{}' recover server.properties >recovered",
+        env!("CARGO_BIN_EXE_highwater")
+    );
+    let node = while_stopped(
+        node,
+        &format!("rm -r data/__cluster_metadata-0 data/t-0; {recover} --from backup"),
+    );
+    wait_for_health(&node, "metadata-rolled-back@1\"");
+    let node = while_stopped(node, "rm data/__cluster_metadata-0/*-rolled-back");
+    wait_for_health(&node, HEALTHY);
+    wait_for_health(&while_stopped(node, &recover), HEALTHY);
+}
+
+#[test]
+fn later_metadata_is_reported_without_a_recovery_and_the_next_recovery_keeps_the_report() {
+    let recover = format!(
+        "'{}' recover server.properties >recovered",
+        env!("CARGO_BIN_EXE_highwater")
+    );
+    for restore in [
+        "rm -r data/__cluster_metadata-0; mv backup/__cluster_metadata-0 data",
+        "mv data/__cluster_metadata-0 backup/later.bak; rm -r data; mv backup data",
+    ] {
+        let node = while_stopped(
+            Node::start("unrecovered-metadata"),
+            &format!("cp -a data backup; {recover}"),
+        );
+        wait_for_health(&node, HEALTHY);
+        let node = while_stopped(node, restore);
+        wait_for_health(&node, "metadata-rolled-back@1\"");
+        let node = while_stopped(node, &format!("rm -rf data/later.bak; {recover}"));
+        wait_for_health(&node, "metadata-rolled-back@1\"");
+    }
+}
+
+#[test]
+fn corrupt_former_metadata_counts_as_later() {
+    let binary = env!("CARGO_BIN_EXE_highwater");
+    let node = while_stopped(
+        Node::start("corrupt-former"),
+        &format!(
+            "cp -a data backup; seq 100 >data/__cluster_metadata-0/journal.log; '{binary}' recover server.properties --from backup >recovered"
+        ),
+    );
+    wait_for_health(&node, "metadata-rolled-back@1\"");
+}

@@ -23,9 +23,10 @@ use bytes::Bytes;
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::wire::live::{
     AclRecord, BookmarkRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader,
-    ConfigRecord, ElectedEndRecord, FeatureLevelRecord, LastCopyLostRecord, PartitionChangeRecord,
-    PartitionRecord, ProducerIdsRecord, QuotaRecord, ReassignmentRecord, RemoteLogRecord,
-    RemoteTopicRecord, RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
+    ConfigRecord, ElectedEndRecord, FeatureLevelRecord, LastCopyLostRecord, LaterMetadataRecord,
+    PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord, ReassignmentRecord,
+    RemoteLogRecord, RemoteTopicRecord, RemoveBrokerRecord, RemoveTopicRecord,
+    ScramCredentialRecord, TopicRecord,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -94,6 +95,7 @@ records! {
     LastCopyLost: LastCopyLostRecord;
     ElectedEnd: ElectedEndRecord;
     Bookmark: BookmarkRecord;
+    LaterMetadata: LaterMetadataRecord;
 }
 
 /// Version in which records are written.

@@ -21,7 +21,7 @@ use crate::wire::live::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
     AlterRemoteLogsRequest, BookmarkRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     BrokerRecord, BrokerRegistrationRequest, BrokerRegistrationResponse, ClusterRecord,
-    FeatureLevelRecord, ProducerIdsRecord,
+    FeatureLevelRecord, LaterMetadataRecord, ProducerIdsRecord,
 };
 use crate::wire::{Str, Uuid};
 
@@ -195,7 +195,6 @@ impl Controller {
             metadata_offset: turn.image.index.0 as i64,
             went_back_nodes: turn.evidence.own.went_back.clone(),
             foreign_nodes: turn.evidence.own.foreign.clone(),
-            later_metadata_nodes: turn.evidence.own.later_metadata.clone(),
             ..BrokerHeartbeatResponse::default()
         };
         if let Err(code) = self.check_broker(turn.image, id, request.broker_epoch) {
@@ -203,8 +202,7 @@ impl Controller {
             if turn.member(id).is_some() && !self.planned(turn.image).is_alive(id) {
                 self.hear(turn, id, request.current_metadata_offset);
                 if request.broker_epoch < 0 {
-                    turn.evidence
-                        .on_later_metadata(id, request.has_later_metadata);
+                    self.record_later_metadata(turn, request);
                     self.note_supported(turn.image, request);
                 }
             }
@@ -221,6 +219,7 @@ impl Controller {
         self.note_last_copies(request);
         self.note_log_ends(id, &request.leaderless_logs);
         self.record_bookmark(turn, request);
+        self.record_later_metadata(turn, request);
         let adopted = self.adopt_store(turn, id, request.proposed_store_id);
         let offline = request.offline_logs.iter().flat_map(|topic| {
             let numbers = topic.partitions.iter();
@@ -278,6 +277,21 @@ impl Controller {
                 turn,
                 Vec::from([Record::Bookmark(BookmarkRecord { broker_id, index })]),
             );
+        }
+    }
+
+    /// This precedes the elections that the same heartbeat allows, so their leaders never start retention.
+    fn record_later_metadata(&mut self, turn: &mut Turn<'_>, request: &BrokerHeartbeatRequest) {
+        let (node_id, is_reported) = (request.broker_id, request.has_later_metadata);
+        if (is_reported || request.has_no_later_metadata)
+            && (self.planned(turn.image))
+                .is_later_metadata_unrecorded(BrokerId(node_id), is_reported)
+        {
+            let record = LaterMetadataRecord {
+                node_id,
+                is_reported,
+            };
+            self.propose(turn, Vec::from([Record::LaterMetadata(record)]));
         }
     }
 

@@ -379,7 +379,8 @@ pub(crate) fn unregister_broker(
     let id = BrokerId(request.broker_id);
     let image = controller.planned(turn.image);
     let (code, why) = match image.brokers.get(&id) {
-        None => {
+        // A controller-only node that will not return has no other way to withdraw its report.
+        None if !image.later_metadata_nodes().contains(&id) => {
             let why = format!("broker {id} is not registered");
             (ErrorCode::BrokerIdNotRegistered, why)
         }
@@ -387,7 +388,7 @@ pub(crate) fn unregister_broker(
             let why = format!("broker {id} is still running: stop it before you unregister it");
             (ErrorCode::InvalidRequest, why)
         }
-        Some(_) => {
+        _ => {
             let mut records = unregistered(image, id);
             records.push(Record::RemoveBroker(RemoveBrokerRecord {
                 broker_id: id.0,

@@ -72,8 +72,8 @@ impl Image {
             row.lost_index = bookmark.lost.map_or(0, |index| index.0 as i64);
             extension.bookmarks.push(row);
         }
+        extension.later_metadata_nodes = lineage.later_metadata.iter().map(|id| id.0).collect();
         if let Some(point) = &lineage.recovery_point {
-            extension.abandoned_cluster_id = point.abandoned;
             for &(boot, sequence) in &*point.runs {
                 let mut row = ExtensionFormerCommand::default();
                 (row.boot, row.sequence) = (boot as i64, sequence as i64);
@@ -116,8 +116,13 @@ impl Image {
         });
         self.lineage = Lineage {
             bookmarks: bookmarks.collect(),
+            later_metadata: extension
+                .later_metadata_nodes
+                .iter()
+                .copied()
+                .map(BrokerId)
+                .collect(),
             recovery_point: (extension.former_index > 0).then(|| RecoveryPoint {
-                abandoned: extension.abandoned_cluster_id,
                 runs: extension
                     .former_commands
                     .iter()

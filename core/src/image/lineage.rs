@@ -46,9 +46,11 @@ pub(super) struct Lineage {
     pub(super) elected_ends: Arc<BTreeMap<(Uuid, i32), ElectedEnd>>,
     /// The replaced data directories that have a partition's last copy, with the last incarnation that registered on each.
     pub(super) lost_directories: BTreeMap<Uuid, Uuid>,
-    /// These two are kept from feature level 4 on.
+    /// These three are kept from feature level 4 on.
     pub(super) bookmarks: BTreeMap<BrokerId, Bookmark>,
     pub(super) recovery_point: Option<RecoveryPoint>,
+    /// The nodes that have evidence of later metadata.
+    pub(super) later_metadata: BTreeSet<BrokerId>,
 }
 
 /// What the recovered metadata knew of a partition.
@@ -274,6 +276,8 @@ impl Image {
         let recovering = core::mem::take(&mut self.lineage.recovering);
         let lost_directories = core::mem::take(&mut self.lineage.lost_directories);
         let bookmarks = core::mem::take(&mut self.lineage.bookmarks);
+        // The nodes of an unaccepted report may never return, so the founder takes it over.
+        let reporter = self.lineage.later_metadata.first().map(|_| config.broker);
         let recovery_point = self.as_recovery_point();
         let seconds = (now.0 / 1_000 - CLOCK_ORIGIN_S).clamp(0, 1 << 30);
         self.lineage = match keeps_public_id {
@@ -317,6 +321,7 @@ impl Image {
         self.lineage.lost_directories = lost_directories;
         self.lineage.bookmarks = bookmarks;
         self.lineage.recovery_point = recovery_point;
+        self.lineage.later_metadata.extend(reporter);
         self.forget_store();
     }
 }

@@ -1,13 +1,18 @@
-//! Tells whether `highwater recover` has left out a part of some node's former metadata.
+//! Tells whether a restore or `highwater recover` has left out a part of some node's former metadata.
 
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::lineage::{CommandId, MAX_RUNS};
 use super::state::Image;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
-use crate::ids::MetaIndex;
-use crate::wire::Uuid;
+use crate::ids::{BrokerId, MetaIndex};
+use crate::remote::Marker;
+use crate::wire::live::LaterMetadataRecord;
+use crate::wire::{Str, Uuid};
 
 /// The metadata from which a cluster was recovered.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -16,8 +21,6 @@ pub(super) struct RecoveryPoint {
     pub(super) index: MetaIndex,
     /// The last command of each of its runs, also from before earlier recoveries, oldest first.
     pub(super) runs: Arc<[CommandId]>,
-    /// The cluster of an earlier attempt that this recovery corrects, or zero.
-    pub(super) abandoned: Uuid,
 }
 
 impl Image {
@@ -27,7 +30,6 @@ impl Image {
             cluster_id: self.cluster_id?,
             index: self.index,
             runs: runs[runs.len().saturating_sub(MAX_RUNS)..].into(),
-            abandoned: Uuid::ZERO,
         })
     }
 
@@ -44,39 +46,56 @@ impl Image {
             .collect()
     }
 
-    /// Names the cluster to which the founder belonged until this recovery. Unstable.
+    /// Returns true if the cluster was recovered at feature level 4 or later. Unstable.
     #[doc(hidden)]
-    pub fn abandon(&mut self, cluster_id: Uuid) {
-        if let Some(point) =
-            (self.lineage.recovery_point.as_mut()).filter(|point| point.cluster_id != cluster_id)
-        {
-            point.abandoned = cluster_id;
-        }
+    pub fn has_recovery_point(&self) -> bool {
+        self.lineage.recovery_point.is_some()
     }
 
-    /// Returns true if this cluster was recovered without a part of `former`'s history, and that may have lost records.
+    /// Returns true if neither this cluster nor one that it was recovered from has passed a [bookmark](Self::bookmark). Unstable.
+    #[doc(hidden)]
+    pub fn has_never_passed(&self, bookmark: &str) -> bool {
+        let Some(Marker::History(at, _)) = Marker::parse(bookmark) else {
+            return false;
+        };
+        !(self.all_runs().iter()).any(|&(boot, last)| boot == at.boot && at.sequence <= last)
+    }
+
+    pub(super) fn apply_later_metadata(&mut self, record: &LaterMetadataRecord) {
+        let (nodes, id) = (&mut self.lineage.later_metadata, BrokerId(record.node_id));
+        nodes.remove(&id);
+        nodes.extend(record.is_reported.then_some(id));
+    }
+
+    /// Returns the nodes whose evidence of later metadata the controller has recorded. Unstable.
+    #[doc(hidden)]
+    pub fn later_metadata_nodes(&self) -> &BTreeSet<BrokerId> {
+        &self.lineage.later_metadata
+    }
+
+    /// Returns true if the controller has yet to record whether a node has evidence of later metadata.
+    pub(crate) fn is_later_metadata_unrecorded(&self, node: BrokerId, is_reported: bool) -> bool {
+        self.lineage.later_metadata.contains(&node) != is_reported
+            && self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+    }
+
+    /// Returns true if this cluster lacks a part of `former`'s history, and that may have lost records.
     ///
     /// Nodes that stop one after another always differ by their last entries, so those alone do not count. Unstable.
     #[doc(hidden)]
-    pub fn was_recovered_before(&self, former: &Self) -> bool {
-        let Some(point) = &self.lineage.recovery_point else {
-            return false;
-        };
+    pub fn lacks_history_of(&self, former: &Self) -> bool {
         let Some(shared) = former.last_index_within(&self.all_runs()) else {
-            return self.lacks_partitions_of(former);
+            // A recovery below feature level 4 keeps no history, but the level never falls.
+            return former.metadata_version() > self.metadata_version()
+                || self.has_recovery_point() && self.lacks_partitions_of(former);
         };
-        let has_run_since = match &former.lineage.recovery_point {
-            // Its brokers bring their logs along.
-            Some(earlier) if former.cluster_id == Some(point.abandoned) => {
-                earlier.index > point.index
-            }
-            _ => {
-                former.brokers.iter().any(|(&id, broker)| {
-                    broker.epoch > shared.0 as i64 || former.bookmark_after(id, shared).is_some()
-                }) || self.lacks_configs_of(former)
-            }
-        };
-        shared < former.index && (has_run_since || self.lacks_partitions_of(former))
+        let has_run_since = former.brokers.iter().any(|(&id, broker)| {
+            broker.epoch > shared.0 as i64 || former.bookmark_after(id, shared).is_some()
+        });
+        shared < former.index
+            && (has_run_since
+                || !self.differing_configs(former).is_empty()
+                || self.lacks_partitions_of(former))
     }
 
     /// Returns the index up to which this history is that of `runs`, unless they share nothing. A refused proposal has used a sequence
@@ -101,30 +120,50 @@ impl Image {
         })
     }
 
-    /// Compares the configs that can delete records.
-    fn lacks_configs_of(&self, other: &Self) -> bool {
-        let [own, others] = [self, other].map(|image| {
-            image
-                .configs
-                .values()
-                .flatten()
-                .filter(|(key, _)| key.starts_with("log."))
-        });
-        own.ne(others)
-            || other.topics.values().any(|topic| {
-                self.topic_by_id(topic.id)
-                    .is_some_and(|(_, own)| own.configs != topic.configs)
-            })
+    /// Describes `other`'s values of the topic configs and the brokers' `log.*` configs in which it differs. Unstable.
+    #[doc(hidden)]
+    pub fn differing_configs(&self, other: &Self) -> Vec<String> {
+        let (mut found, empty) = (Vec::new(), BTreeMap::new());
+        for resource in BTreeSet::from_iter(self.configs.keys().chain(other.configs.keys())) {
+            let [own, others] = [self, other].map(|it| it.configs.get(resource).unwrap_or(&empty));
+            let name = if resource.1.is_empty() {
+                "all"
+            } else {
+                &resource.1
+            };
+            let changes = differences(own, others).filter(|it| it.starts_with("log."));
+            found.extend(changes.map(|it| format!("broker {name} {it}")));
+        }
+        for topic in other.topics.values() {
+            if let Some((name, own)) = self.topic_by_id(topic.id) {
+                found.extend(
+                    differences(&own.configs, &topic.configs)
+                        .map(|it| format!("topic {name} {it}")),
+                );
+            }
+        }
+        found
     }
+}
+
+fn differences(
+    own: &BTreeMap<Str, Str>,
+    other: &BTreeMap<Str, Str>,
+) -> impl Iterator<Item = String> {
+    let set = other
+        .iter()
+        .filter(|(key, value)| own.get(*key) != Some(value));
+    let unset = own.keys().filter(|key| !other.contains_key(*key));
+    (set.map(|(key, value)| format!("{key}={value}")))
+        .chain(unset.map(|key| format!("{key} unset")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::command::{LATEST_METADATA_VERSION, METADATA_VERSION, Record};
-    use crate::ids::{BrokerId, ProposalId};
+    use crate::ids::ProposalId;
     use crate::image::Delta;
-    use crate::remote::Marker;
     use crate::wire::live::{BookmarkRecord, BrokerRecord, TopicRecord};
     use crate::{Config, Wall};
 
@@ -137,6 +176,29 @@ mod tests {
             seq: last + 1,
         });
         image.apply_record(record, &mut Delta::default());
+    }
+
+    #[test]
+    fn differing_configs_are_described_with_the_other_metadatas_values() {
+        let image = |configs: [(&'static str, &'static str); 3]| {
+            let (mut image, resource) = (
+                Image::default(),
+                (crate::image::configs::ResourceType::Broker, "".into()),
+            );
+            image.configs.insert(
+                resource,
+                configs
+                    .map(|(key, value)| (key.into(), value.into()))
+                    .into(),
+            );
+            image
+        };
+        let own = image([("log.a", "1"), ("log.b", "1"), ("log.c", "1")]);
+        let other = image([("log.a", "1"), ("log.b", "2"), ("ssl.c", "1")]);
+        assert_eq!(
+            own.differing_configs(&other),
+            ["broker all log.b=2", "broker all log.c unset"]
+        );
     }
 
     #[test]
@@ -168,6 +230,7 @@ mod tests {
                 .bookmark_after(BrokerId(1), MetaIndex(1))
                 .is_some()
         );
+        recovered.lineage.later_metadata.insert(BrokerId(2));
         assert_eq!(
             Image::decode(recovered.encode().unwrap()).unwrap().lineage,
             recovered.lineage
@@ -176,11 +239,14 @@ mod tests {
             cluster_id: Some(Uuid([3; 16])),
             ..recovered.clone()
         };
-        assert!(!recovered.was_recovered_before(&earlier_recovery));
+        assert!(!recovered.lacks_history_of(&earlier_recovery));
         apply(&mut earlier_recovery, &start(2));
-        assert!(recovered.was_recovered_before(&earlier_recovery));
-        recovered.abandon(Uuid([3; 16]));
-        assert!(!recovered.was_recovered_before(&earlier_recovery));
+        assert!(recovered.lacks_history_of(&earlier_recovery));
+        assert!(backup.lacks_history_of(&earlier_recovery));
+        assert!(
+            Image::default().lacks_history_of(&backup)
+                && !backup.lacks_history_of(&Image::default())
+        );
         // The backup has run for longer than its original, and was then recovered twice.
         let mut fork = backup.clone();
         fork.lineage.on_applied(ProposalId {
@@ -219,13 +285,11 @@ mod tests {
             (Record::Topic(TopicRecord::default()), true),
         ] {
             let mut former = backup.clone();
+            assert!(!fork.has_never_passed(&former.bookmark().unwrap()));
             apply(&mut former, &record);
-            assert_eq!(fork.was_recovered_before(&former), counts, "{record:?}");
-            assert_eq!(
-                recovered.was_recovered_before(&former),
-                counts,
-                "{record:?}"
-            );
+            assert!(fork.has_never_passed(&former.bookmark().unwrap()));
+            assert_eq!(fork.lacks_history_of(&former), counts, "{record:?}");
+            assert_eq!(recovered.lacks_history_of(&former), counts, "{record:?}");
         }
     }
 }

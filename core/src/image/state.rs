@@ -213,6 +213,7 @@ impl Image {
                     ElectedEnd::new(record.end_offset, record.last_epoch),
                 );
             }
+            Record::LaterMetadata(record) => self.apply_later_metadata(record),
             Record::Bookmark(record) => {
                 self.apply_bookmark(BrokerId(record.broker_id), MetaIndex(record.index as u64))
             }
@@ -282,6 +283,7 @@ impl Image {
                 let id = BrokerId(record.broker_id);
                 self.brokers.remove(&id);
                 self.lineage.bookmarks.remove(&id);
+                self.lineage.later_metadata.remove(&id);
                 self.reset_eligible_broker(id, 1, Logs::Lost);
                 delta.brokers.push(id);
             }

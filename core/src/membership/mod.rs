@@ -56,6 +56,7 @@ impl Session {
             && works
             && is_whole
             && self.unrecorded_bookmark(turn).is_none()
+            && turn.unrecorded_later_metadata().is_none()
             && replicas
                 .disk_health()
                 .corrupt(replicas.table())
@@ -89,9 +90,6 @@ impl Session {
     /// Tells the active controller that this broker is alive, and whether it wants to stop.
     pub(crate) fn send_heartbeat(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
         let mut request = BrokerHeartbeatRequest {
-            broker_id: turn.me().0,
-            broker_epoch: turn.own_epoch(),
-            current_metadata_offset: turn.image.index.0 as i64,
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
             electable_logs: electable_logs(turn, replicas),
@@ -105,8 +103,7 @@ impl Session {
                 .tiering()
                 .proposed_store(turn.image)
                 .unwrap_or_default(),
-            max_metadata_version: turn.options.max_metadata_version,
-            ..BrokerHeartbeatRequest::default()
+            ..heartbeat(turn, turn.own_epoch())
         };
         if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
             older_releases::downgrade_heartbeat(&mut request);
@@ -120,20 +117,30 @@ impl Session {
 
 /// Sends the heartbeat of a controller-only node, which has no session. It only tells the active controller how far this node is.
 pub(crate) fn report_progress(turn: &mut Turn<'_>) {
-    if turn.is_controller() && turn.image.cluster_id.is_some() {
+    if turn.is_controller()
+        && turn.image.cluster_id.is_some()
+        && turn.unrecorded_later_metadata().is_none()
+    {
         turn.timers.disarm(&TimerId::Heartbeat);
         return;
     }
     turn.arm(TimerId::Heartbeat, REPORT_INTERVAL);
-    let request = BrokerHeartbeatRequest {
+    let request = heartbeat(turn, -1);
+    turn.ask_controller(Call::Heartbeat, 2, Control::BrokerHeartbeat(request));
+}
+
+/// Returns the fields that brokers and controller-only nodes both send.
+fn heartbeat(turn: &Turn<'_>, broker_epoch: i64) -> BrokerHeartbeatRequest {
+    let later_metadata = turn.unrecorded_later_metadata();
+    BrokerHeartbeatRequest {
         broker_id: turn.me().0,
-        broker_epoch: -1,
-        has_later_metadata: turn.evidence.own.later_metadata.contains(&turn.me().0),
+        broker_epoch,
+        has_later_metadata: later_metadata == Some(true),
+        has_no_later_metadata: later_metadata == Some(false),
         current_metadata_offset: turn.image.index.0 as i64,
         max_metadata_version: turn.options.max_metadata_version,
         ..BrokerHeartbeatRequest::default()
-    };
-    turn.ask_controller(Call::Heartbeat, 2, Control::BrokerHeartbeat(request));
+    }
 }
 
 /// Returns where the open logs of the partitions without a working leader end, for an election that compares them.

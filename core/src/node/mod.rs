@@ -237,7 +237,9 @@ impl Node {
                 broker.replicas.table_mut().index_after(turn, log, range);
             }),
             Event::FetchThrottled(conn) => self.fetch_sessions.on_throttled(conn),
-            Event::Found(finding) => self.evidence.on_found(self.config.broker, finding),
+            Event::Found(finding) => {
+                self.turn(now, out, |broker, turn| broker.on_found(turn, finding))
+            }
             Event::Bookmarked(index) => {
                 self.turn(now, out, |broker, turn| broker.on_bookmarked(turn, index))
             }

@@ -179,6 +179,12 @@ impl Node {
         &self.image
     }
 
+    /// Returns true once the metadata has all changes from before the node's start. Unstable.
+    #[doc(hidden)]
+    pub fn has_caught_up(&self) -> bool {
+        self.has_caught_up
+    }
+
     /// Returns the ACLs, credentials and quotas, or `None` while they may be older than the node's start.
     pub fn security(&self) -> Option<&Security> {
         self.has_caught_up.then_some(&self.image.security)

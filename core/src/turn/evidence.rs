@@ -1,10 +1,12 @@
-//! What a node knows of lost history. Only the health check reads it.
+//! What a node knows of lost history. The health check reports it, and some of it suspends retention and compaction.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::Turn;
 use crate::event::{Finding, QuarantinedLog};
 use crate::ids::BrokerId;
+use crate::time::Wall;
 use crate::wire::Str;
 
 #[derive(Clone, Debug, Default)]
@@ -13,8 +15,12 @@ pub(crate) struct Evidence {
     pub(crate) own: SuspectNodes,
     /// What the active controller has seen, by its last heartbeat response. No client can ask a controller-only node.
     pub(crate) relayed: SuspectNodes,
+    /// When this broker last became the leader of a log from before an unclean election, such as a recovery's.
+    pub(crate) last_unclean_election: Option<Wall>,
     /// See [`Finding`] for the rest.
     pub(crate) has_newer_logs: bool,
+    /// `None` until the driver has checked it, so a restart withdraws no report.
+    has_later_metadata: Option<bool>,
     pub(crate) unrecovered: Vec<Str>,
     pub(crate) unrecovered_objects: Vec<String>,
     pub(crate) comparable: Vec<QuarantinedLog>,
@@ -26,15 +32,13 @@ pub(crate) struct SuspectNodes {
     pub(crate) went_back: Vec<i32>,
     /// The nodes of another cluster.
     pub(crate) foreign: Vec<i32>,
-    /// The nodes that report [`Finding::LaterMetadata`].
-    pub(crate) later_metadata: Vec<i32>,
 }
 
 impl Evidence {
-    pub(crate) fn on_found(&mut self, me: BrokerId, finding: Finding) {
+    pub(crate) fn on_found(&mut self, finding: Finding) {
         match finding {
             Finding::NewerLogs => self.has_newer_logs = true,
-            Finding::LaterMetadata(has_it) => self.on_later_metadata(me, has_it),
+            Finding::LaterMetadata(has_it) => self.has_later_metadata = Some(has_it),
             Finding::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
             Finding::UnrecoveredObjects(directories) => self.unrecovered_objects = directories,
             Finding::Quarantined {
@@ -44,13 +48,22 @@ impl Evidence {
         }
     }
 
-    pub(crate) fn on_later_metadata(&mut self, node: BrokerId, has_it: bool) {
-        self.own.later_metadata.retain(|id| *id != node.0);
-        self.own.later_metadata.extend(has_it.then_some(node.0));
-    }
-
     pub(crate) fn on_went_back(&mut self, nodes: &[BrokerId]) {
         self.own.went_back = ids(nodes);
+    }
+}
+
+impl Turn<'_> {
+    /// Returns the nodes that report [`Finding::LaterMetadata`], perhaps this one twice.
+    pub(crate) fn later_metadata_nodes(&self) -> impl Iterator<Item = BrokerId> {
+        let recorded = self.image.later_metadata_nodes().iter().copied();
+        recorded.chain((self.evidence.has_later_metadata == Some(true)).then(|| self.me()))
+    }
+
+    /// Returns this node's [`Finding::LaterMetadata`], if the controller has yet to record it.
+    pub(crate) fn unrecorded_later_metadata(&self) -> Option<bool> {
+        (self.evidence.has_later_metadata)
+            .filter(|has_it| self.image.is_later_metadata_unrecorded(self.me(), *has_it))
     }
 }
 

@@ -285,3 +285,19 @@ fn retention_stops_if_the_metadata_is_older_than_the_logs() {
     alone.fire(TimerId::Retention);
     assert_eq!(bounds(&alone), (0, 1));
 }
+
+#[test]
+fn retention_waits_until_the_loss_of_later_metadata_is_accepted() {
+    let mut alone = Alone::with(|config| config.retention_ms = 1_000);
+    produce(&mut alone, 50, 0);
+    alone.now.wall = Wall(10_000);
+    for (is_reported, start) in [(true, 0), (false, 1)] {
+        alone.take(Event::Found(Finding::LaterMetadata(is_reported)));
+        assert_eq!(
+            alone.node.image().later_metadata_nodes().len(),
+            usize::from(is_reported)
+        );
+        alone.fire(TimerId::Retention);
+        assert_eq!(bounds(&alone), (start, 1));
+    }
+}

@@ -1,48 +1,189 @@
-//! Reports that `highwater recover` has replaced later metadata on this node than the cluster was recovered from.
+//! Reports that this node has evidence of later metadata than the cluster's, until an operator accepts its loss.
 //!
-//! Both files of this module are in the metadata's directory, so the next recovery moves them to its `former.*` directory.
+//! The files of this module are in the metadata's directory, so the next recovery moves them to its `former.*` directory.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use highwater_core::BrokerId;
 use highwater_core::health::LATER_METADATA;
 use highwater_core::live::{Event, Finding};
 use highwater_core::metadata::Image;
+use highwater_raft::Saved;
 
 use super::journal::{FOLDER, read_intact};
 use crate::config::settings::Settings;
 use crate::io::{clock, disk, task};
 use crate::runtime::Sender;
+use crate::storage::bookmark::{Bookmark, RECOVERED};
 use crate::storage::replace;
 
-/// Lists the directories that were compared. Without a report beside it, they were harmless, or an operator has accepted their loss.
+/// Lists the metadata and the bookmarks that were compared. Without a report beside it, they were harmless, or an operator has accepted
+/// their loss.
 const COMPARED: &str = "former-compared";
+
+/// Is written after a report, and tells one that an operator has removed from one that was lost with the directory.
+const REPORTED: &str = "former-reported";
 
 /// How soon the health check follows an operator who removes the report.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// Compares the former metadata with `image` in the background, once per recovery.
-pub(crate) fn watch(settings: &Settings, image: &Image, events: Sender<Event>) {
-    let (data, image) = (settings.data.clone(), image.clone());
-    let report = data.join(LATER_METADATA);
-    task::spawn(async move {
-        while compare(&data, &image, &report).await.is_err() {
-            clock::sleep(INTERVAL).await;
+/// Compares the data directory with metadata that is up to date, once per process.
+pub(crate) struct Check {
+    me: BrokerId,
+    data: PathBuf,
+    image: Image,
+    bookmarks: Vec<String>,
+    /// The check has found something, even if it has failed to write the report.
+    is_later: bool,
+    is_done: bool,
+}
+
+impl Check {
+    pub(crate) fn new(settings: &Settings, image: &Image, bookmark: &Bookmark) -> Self {
+        Self {
+            me: settings.config.broker,
+            data: settings.data.clone(),
+            image: image.clone(),
+            bookmarks: bookmark.earlier.clone(),
+            is_later: false,
+            is_done: false,
         }
-        drop(image);
-        loop {
-            if let Ok(exists) = disk::exists(&report).await
-                && (events
-                    .send(Event::Found(Finding::LaterMetadata(exists)))
-                    .is_err()
-                    || !exists)
-            {
-                return;
+    }
+
+    /// Completes the check in the background, and follows the report until an operator removes it.
+    pub(crate) fn watch(mut self, events: Sender<Event>) {
+        let send = move |has_it| {
+            events
+                .send(Event::Found(Finding::LaterMetadata(has_it)))
+                .is_ok()
+        };
+        task::spawn(async move {
+            loop {
+                let exists = self.run().await.ok().or(self.is_later.then_some(true));
+                if exists.is_some_and(|exists| !send(exists) || !exists) {
+                    return;
+                }
+                clock::sleep(INTERVAL).await;
             }
-            clock::sleep(INTERVAL).await;
+        });
+    }
+
+    /// Writes the report if the check finds anything new. Returns true if there is a report.
+    pub(crate) async fn run(&mut self) -> io::Result<bool> {
+        let (directory, report) = (self.data.join(FOLDER), self.data.join(LATER_METADATA));
+        if !self.is_done {
+            let formers = directories(&self.data).await?;
+            let known = compared(&self.data, &formers).await?;
+            let mut compared = known.clone();
+            self.compare(&formers, &mut compared).await?;
+            if self.image.later_metadata_nodes().contains(&self.me)
+                && !disk::exists(&directory.join(REPORTED)).await?
+            {
+                self.on_later(FOLDER, None);
+            }
+            if self.is_later {
+                replace(&report, &[]).await?;
+                replace(&directory.join(REPORTED), &[]).await?;
+            }
+            if compared != known {
+                // On a full disk the next start compares again.
+                let _ = replace(
+                    &directory.join(COMPARED),
+                    Vec::from_iter(compared).join("\n").as_bytes(),
+                )
+                .await;
+            }
+            self.is_done = true;
         }
-    });
+        disk::exists(&report).await
+    }
+
+    async fn compare(
+        &mut self,
+        formers: &[PathBuf],
+        compared: &mut BTreeSet<String>,
+    ) -> io::Result<()> {
+        // The broker logs `metadata_older_than_logs` for these, which only a recovery ends.
+        self.is_later |= self
+            .bookmarks
+            .iter()
+            .any(|it| self.image.lacks_bookmark(it));
+        let mut lost = self.bookmarks.clone();
+        lost.retain(|it| self.image.has_never_passed(it) && compared.insert(it.clone()));
+        // A recovery below feature level 4 keeps no history to compare with.
+        let has_history = self.image.has_recovery_point();
+        if !has_history && self.bookmarks.iter().any(|it| it == RECOVERED) {
+            lost.clear();
+        }
+        for path in self.candidates().await? {
+            let (name, is_former) = (path.to_string_lossy(), formers.contains(&path));
+            // What is harmless for one recovery can be later than the next.
+            if is_former
+                && !compared.insert(format!(
+                    "{name} in {}",
+                    self.image.cluster_id.unwrap_or_default()
+                ))
+            {
+                continue;
+            }
+            let (saved, is_corrupt) = read_intact(&self.data.join(&path))
+                .await
+                .unwrap_or_else(|_| (Saved::default(), true));
+            let other = saved.latest_image();
+            lost.retain(|it| other.has_never_passed(it));
+            // An operator can use a name twice.
+            if (self.image.lacks_history_of(&other) || is_corrupt && is_former && has_history)
+                && compared.insert(format!("{name}@{}", other.bookmark().unwrap_or_default()))
+            {
+                self.on_later(&name, (!is_corrupt).then_some(&other));
+            }
+        }
+        // The metadata of these bookmarks is gone, so nothing shows that its changes were harmless.
+        if !lost.is_empty() {
+            self.on_later(".", None);
+        }
+        Ok(())
+    }
+
+    /// Returns the directories in which an operator or a recovery may have left metadata, up to three levels deep.
+    async fn candidates(&self) -> io::Result<Vec<PathBuf>> {
+        let is_partition = |name: &str| {
+            (name.rsplit_once('-')).is_some_and(|(topic, number)| {
+                number.parse::<u32>().is_ok() && self.image.topics.contains_key(topic)
+            })
+        };
+        let mut paths = Vec::new();
+        for outer in disk::list(&self.data).await? {
+            if !outer.dir || is_partition(&outer.name) {
+                continue;
+            }
+            let path = PathBuf::from(&outer.name);
+            let inner = match disk::list(&self.data.join(&path)).await {
+                // Such as `lost+found`.
+                Err(_) if outer.name != FOLDER => continue,
+                listed => listed?,
+            };
+            for inner in inner.iter().filter(|it| it.dir && !is_partition(&it.name)) {
+                paths.extend([path.join(&inner.name), path.join(&inner.name).join(FOLDER)]);
+            }
+            paths.extend((outer.name != FOLDER).then_some(path));
+        }
+        Ok(paths)
+    }
+
+    fn on_later(&mut self, folder: &str, metadata: Option<&Image>) {
+        self.is_later = true;
+        let configs = metadata.map(|other| self.image.differing_configs(other).join("; "));
+        tracing::error!(
+            event = "metadata_rolled_back",
+            folder,
+            configs = configs.as_deref().unwrap_or("unknown"),
+            "the cluster lacks later metadata, so retention and compaction are suspended; see docs/operations.md#later-metadata"
+        );
+    }
 }
 
 /// Returns the `former.*` directories, relative to the data directory.
@@ -55,47 +196,22 @@ pub(super) async fn directories(data: &Path) -> io::Result<Vec<PathBuf>> {
         .collect())
 }
 
-async fn compare(data: &Path, image: &Image, report: &Path) -> io::Result<()> {
-    let (mut paths, done) = (directories(data).await?, data.join(FOLDER).join(COMPARED));
-    if paths.is_empty() || disk::exists(&done).await? {
-        return Ok(());
-    }
-    let (mut accepted, mut compared) = (String::new(), String::new());
-    for former in paths.iter().map(|path| data.join(path)) {
-        if !disk::exists(&former.join(report.file_name().unwrap_or_default())).await? {
-            accepted += &String::from_utf8_lossy(
-                &disk::read_file(&former.join(COMPARED))
-                    .await
-                    .unwrap_or_default(),
-            );
+/// Returns what this cluster has compared, and what earlier ones have compared and no longer reported.
+async fn compared(data: &Path, formers: &[PathBuf]) -> io::Result<BTreeSet<String>> {
+    let report = Path::new(LATER_METADATA).file_name().unwrap_or_default();
+    let mut directories = vec![data.join(FOLDER)];
+    for former in formers.iter().map(|path| data.join(path)) {
+        if matches!(disk::exists(&former.join(report)).await, Ok(false)) {
+            directories.push(former);
         }
     }
-    // An operator may have left metadata under another name.
-    for entry in disk::list(data).await? {
-        if entry.dir && entry.name != FOLDER {
-            paths.extend([Path::new(&entry.name).join(FOLDER), entry.name.into()]);
-        }
-    }
-    for path in paths {
-        let name = path.to_string_lossy();
-        let former = match read_intact(&data.join(&path)).await {
-            Ok((saved, _)) if saved.has_commands() => saved.latest_image(),
+    let mut lines = BTreeSet::new();
+    for directory in directories {
+        match disk::read_file(&directory.join(COMPARED)).await {
             Err(error)
-                if path.starts_with(FOLDER) && error.kind() != io::ErrorKind::InvalidData =>
-            {
-                return Err(error);
-            }
-            _ => continue,
-        };
-        compared.extend([&*name, "\n"]);
-        if !accepted.lines().any(|line| line == name) && image.was_recovered_before(&former) {
-            tracing::error!(
-                event = "metadata_rolled_back",
-                folder = &*name,
-                "the cluster was recovered from older metadata than this node had; see docs/operations.md#recover-a-cluster"
-            );
-            replace(report, &[]).await?;
+                if error.kind() == io::ErrorKind::NotFound || !directory.ends_with(FOLDER) => {}
+            bytes => lines.extend(String::from_utf8_lossy(&bytes?).lines().map(String::from)),
         }
     }
-    replace(&done, compared.as_bytes()).await
+    Ok(lines)
 }

@@ -184,9 +184,6 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         );
         let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
-        if let Some(own) = ClusterId::read(&data.join(FOLDER)).await {
-            image.abandon(own);
-        }
         if keeps_id {
             image.succeed(&former);
         }

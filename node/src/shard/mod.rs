@@ -27,6 +27,7 @@ use crate::network::response_budget::ResponseBudget;
 use crate::network::security::Policy;
 use crate::network::validation::Validator;
 use crate::peers::Peers;
+use crate::quorum::former::Check;
 use crate::runtime::Sender;
 use crate::runtime::time::{Alarm, mono};
 use crate::storage::Storage;
@@ -193,13 +194,10 @@ impl Shard {
                 );
                 let _ = serving.send(());
             }
-            if !has_metadata && self.node.image().cluster_id.is_some() {
+            if !has_metadata && self.node.has_caught_up() && self.node.image().cluster_id.is_some()
+            {
                 has_metadata = true;
-                crate::quorum::former::watch(
-                    &self.own.settings,
-                    self.node.image(),
-                    self.own.events.clone(),
-                );
+                self.check_former_metadata().await;
             }
             if self.is_opening_logs && self.serving.is_none() && self.node.has_opened_logs() {
                 self.is_opening_logs = false;
@@ -211,6 +209,15 @@ impl Shard {
                 return Ok(self.node.stopped_epoch());
             }
         }
+    }
+
+    /// After a recovery the core waits for the result, because its next heartbeat can lead to an election, and so to retention.
+    async fn check_former_metadata(&mut self) {
+        let mut check = Check::new(&self.own.settings, self.node.image(), &self.own.bookmark);
+        if self.node.image().has_recovery_point() && check.run().await.unwrap_or(true) {
+            self.handle(CoreEvent::Found(Finding::LaterMetadata(true)));
+        }
+        check.watch(self.own.events.clone());
     }
 
     /// Compares the data directory with the metadata, once all logs are open.

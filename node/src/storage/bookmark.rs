@@ -26,7 +26,7 @@ const POSITION: &str = "highwater-position";
 const SEPARATOR: &str = "/markers/";
 
 /// The bookmark that `highwater recover` leaves.
-const RECOVERED: &str = "recovered";
+pub(crate) const RECOVERED: &str = "recovered";
 
 /// The time between two bookmarks for writes, per broker in the cluster. The controller thus records about one per second.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ struct Request {
 pub(crate) struct Bookmark {
     data: PathBuf,
     /// What earlier processes have written, until it is checked.
-    pub(super) earlier: Vec<String>,
+    pub(crate) earlier: Vec<String>,
     position: String,
     /// The metadata has failed the check.
     pub(crate) is_lacking: bool,

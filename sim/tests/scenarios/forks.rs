@@ -11,7 +11,9 @@ use highwater_sim::{Cluster, ClusterBuilder, Simulation, sleep};
 
 use crate::moves::{move_to, reassign};
 use crate::roles::{SECOND, client, separate_roles, until, voters};
-use crate::tiering::configure;
+use crate::tiering::{configure, offsets, restart_all};
+
+const JOURNAL: &str = "/data/__cluster_metadata-0/journal.log";
 
 fn simulation() -> Simulation {
     Simulation::new()
@@ -120,7 +122,6 @@ fn a_restored_majority_stops_when_the_intact_node_returns() {
 
 #[test]
 fn metadata_that_is_older_than_the_logs_is_reported_until_it_is_replaced() {
-    const JOURNAL: &str = "/data/__cluster_metadata-0/journal.log";
     simulation().nodes(1).run(async |cluster| {
         let (machine, path) = (cluster.machine(1), std::path::Path::new(JOURNAL));
         let old_len = fault::content(machine, path).unwrap().len() as u64;
@@ -579,4 +580,74 @@ fn a_snapshot_is_reported_also_after_a_start_on_an_empty_disk() {
                 "broker.2-rolled-back"
             );
         });
+}
+
+#[test]
+fn one_brokers_report_of_later_metadata_suspends_retention_everywhere_while_it_is_down() {
+    let simulation = simulation().topic("t", 1).set("min.insync.replicas", "1");
+    simulation
+        .set("log.retention.check.interval.ms", "500")
+        .run(async |cluster| {
+            move_to(&cluster, &[2]).await;
+            cluster.produce("t", "key", "value").await;
+            stop(&cluster, &[1, 2, 3]).await;
+            let (witness, path) = (cluster.machine(3), std::path::Path::new(JOURNAL));
+            let old_len = fault::content(witness, path).unwrap().len() as u64;
+            let backup = back_up(&cluster, &[1, 2]).await;
+            stop(&cluster, &[1, 2, 3]).await;
+            fault::shorten(witness, path, old_len).unwrap();
+            restore(&cluster, &[1, 2], &backup);
+            cluster.restart(3);
+            until(async || {
+                reported(&cluster, 2, UNRECOVERED)
+                    .await
+                    .ends_with("rolled-back@3")
+            })
+            .await;
+            configure(&cluster, "retention.ms", "1").await.unwrap();
+            restart_all(&cluster).await;
+            stop(&cluster, &[3]).await;
+            sleep(10 * SECOND).await;
+            assert_eq!(offsets(&cluster).await, [0]);
+            // A lost disk accepts nothing.
+            fault::wipe(witness);
+            cluster.restart(3);
+            sleep(10 * SECOND).await;
+            assert_eq!(offsets(&cluster).await, [0]);
+            fault::lose(witness, &path.with_file_name("metadata-rolled-back")).unwrap();
+            until(async || offsets(&cluster).await.is_empty()).await;
+        });
+}
+
+#[test]
+fn a_controllers_report_of_later_metadata_lasts_until_it_is_unregistered() {
+    let simulation = simulation()
+        .nodes(6)
+        .configure(|settings| separate_roles(settings, 3));
+    simulation.run(async |cluster| {
+        let machine = madsim::runtime::Handle::current()
+            .get_node(cluster.machine(3))
+            .unwrap();
+        let report = std::path::Path::new("/data").join(highwater_core::health::LATER_METADATA);
+        machine
+            .spawn(async move { highwater_io_sim::disk::create_dir_all(&report).await })
+            .await
+            .unwrap()
+            .unwrap();
+        stop(&cluster, &[3]).await;
+        cluster.restart(3);
+        let is_reported = async || reported(&cluster, 4, UNRECOVERED).await.ends_with("@3");
+        until(async || is_reported().await).await;
+        stop(&cluster, &[3]).await;
+        sleep(5 * SECOND).await;
+        assert!(is_reported().await);
+        let request = highwater_core::wire::generated::UnregisterBrokerRequest { broker_id: 3 };
+        client(&cluster)
+            .ask(Whom::Anyone, "unregister", &request, |it| {
+                (it.error_code, None)
+            })
+            .await
+            .unwrap();
+        until(async || !is_reported().await).await;
+    });
 }

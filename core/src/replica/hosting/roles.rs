@@ -133,6 +133,13 @@ impl Replicas {
             Some(_) => {
                 if self.leading.lead(turn, partition, placed) {
                     partition.report_if_marker_is_lost(turn, placed);
+                    if partition
+                        .log()
+                        .and_then(Log::last_epoch)
+                        .is_some_and(|epoch| epoch < placed.unclean_epoch)
+                    {
+                        turn.evidence.last_unclean_election = Some(turn.now.wall);
+                    }
                     self.following.remove(turn, id);
                 }
                 self.tiering.advance(turn, &mut self.table, id);
@@ -226,6 +233,8 @@ impl Replicas {
     /// Handles this process's registration, and opens the logs. After a crash, a replica that shares the ISR with another is unverified.
     /// `bookmarks` are those that earlier processes have left in the data directory.
     pub(crate) fn on_registered(&mut self, turn: &mut Turn<'_>, bookmarks: &[String]) {
+        // The driver reports this only once all logs are open, and retention may start before that.
+        turn.evidence.has_newer_logs |= bookmarks.iter().any(|it| turn.image.lacks_bookmark(it));
         // If a restore was undone, the logs have records that no leader has seen.
         let was_put_back = check_directory(turn, bookmarks);
         if was_put_back {

@@ -70,9 +70,7 @@ impl Maintenance {
         table: &mut ReplicaTable,
     ) {
         turn.arm(TimerId::Compaction, compaction_interval(turn));
-        if !turn.evidence.has_newer_logs {
-            self.compaction.start_next(turn, table);
-        }
+        self.compaction.start_next(turn, table);
     }
 
     /// Handles the end of a compaction. `upto` is the offset that it reached, or `None` if it did not complete.
@@ -146,6 +144,9 @@ impl LogFiles<'_> {
 /// Returns the compaction that is due for this log, if any.
 fn due(turn: &Turn<'_>, partition: &mut Partition) -> Option<Compaction> {
     let rules = partition.settings.compaction?;
+    if partition.is_cleanup_suspended(turn) {
+        return None;
+    }
     // The way back would need a transaction for each offset that compaction removes.
     if turn
         .image

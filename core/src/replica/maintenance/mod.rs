@@ -5,6 +5,7 @@ mod compaction;
 mod files;
 mod retention;
 mod scrub;
+mod suspension;
 
 pub(super) use checkpoints::Checkpoints;
 pub(super) use files::{LogFiles, fsync_timeout};

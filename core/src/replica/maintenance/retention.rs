@@ -20,7 +20,7 @@ impl Maintenance {
         arm_retention(turn);
         for partition in table.iter_mut() {
             if partition.tier.is_none()
-                && !turn.evidence.has_newer_logs
+                && !partition.is_cleanup_suspended(turn)
                 && let Some(start) = retained_start(partition, turn.now.wall)
             {
                 LogFiles::new(partition).delete_below(turn, start);

@@ -61,7 +61,7 @@ impl Partition {
         if has_lost_object || is_too_old && log.end() <= self.safe().min(self.stable()) {
             self.log_mut().expect("it leads").seal();
         }
-        if !turn.evidence.has_newer_logs
+        if !self.is_cleanup_suspended(turn)
             && let Some(start) = self.retained_start(remote, now)
         {
             self.request_remote_start(start);
@@ -136,7 +136,8 @@ impl Tiering {
             partition.settings.tiering.local,
             max_end,
             turn.now.wall,
-        );
+        )
+        .filter(|_| !partition.is_local_retention_suspended(turn));
         let start = tier.start.max(expired.unwrap_or(0));
         if start > log.start() {
             self.delete_local(turn, table, id, start);

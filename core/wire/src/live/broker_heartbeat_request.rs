@@ -45,6 +45,8 @@ pub struct BrokerHeartbeatRequest {
     pub bookmark: i64,
     /// Versions 0+, tag 9009. Highwater's own.
     pub has_later_metadata: bool,
+    /// Versions 0+, tag 9010. Highwater's own.
+    pub has_no_later_metadata: bool,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -66,6 +68,7 @@ impl Default for BrokerHeartbeatRequest {
             last_copies: Vec::new(),
             bookmark: 0,
             has_later_metadata: false,
+            has_no_later_metadata: false,
         }
     }
 }
@@ -91,6 +94,7 @@ impl Part for BrokerHeartbeatRequest {
             last_copies: Vec::new(),
             bookmark: 0,
             has_later_metadata: false,
+            has_no_later_metadata: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -106,6 +110,7 @@ impl Part for BrokerHeartbeatRequest {
                 9007 => it.last_copies = r.array(true, v)?,
                 9008 => it.bookmark = r.i64()?,
                 9009 => it.has_later_metadata = r.bool()?,
+                9010 => it.has_no_later_metadata = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -186,6 +191,11 @@ impl Part for BrokerHeartbeatRequest {
         if self.has_later_metadata {
             let tag = w.open_tag(&tags, 9009);
             w.bool(self.has_later_metadata);
+            w.close_tag(tag)?;
+        }
+        if self.has_no_later_metadata {
+            let tag = w.open_tag(&tags, 9010);
+            w.bool(self.has_no_later_metadata);
             w.close_tag(tag)?;
         }
         Ok(())

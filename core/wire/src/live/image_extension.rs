@@ -43,8 +43,8 @@ pub struct ImageExtension {
     pub former_index: i64,
     /// Versions 0+, tag 7.
     pub former_commands: Vec<ExtensionFormerCommand>,
-    /// Versions 0+, tag 8.
-    pub abandoned_cluster_id: Uuid,
+    /// Versions 0+, tag 9.
+    pub later_metadata_nodes: Vec<i32>,
 }
 
 impl Part for ImageExtension {
@@ -66,7 +66,7 @@ impl Part for ImageExtension {
             former_cluster_id: Uuid::ZERO,
             former_index: 0,
             former_commands: Vec::new(),
-            abandoned_cluster_id: Uuid::ZERO,
+            later_metadata_nodes: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -79,7 +79,7 @@ impl Part for ImageExtension {
                 5 => it.former_cluster_id = r.uuid()?,
                 6 => it.former_index = r.i64()?,
                 7 => it.former_commands = r.array(true, v)?,
-                8 => it.abandoned_cluster_id = r.uuid()?,
+                9 => it.later_metadata_nodes = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -134,9 +134,9 @@ impl Part for ImageExtension {
             w.array(true, v, &self.former_commands)?;
             w.close_tag(tag)?;
         }
-        if self.abandoned_cluster_id != Uuid::ZERO {
-            let tag = w.open_tag(&tags, 8);
-            w.uuid(self.abandoned_cluster_id);
+        if !self.later_metadata_nodes.is_empty() {
+            let tag = w.open_tag(&tags, 9);
+            w.array(true, v, &self.later_metadata_nodes)?;
             w.close_tag(tag)?;
         }
         Ok(())

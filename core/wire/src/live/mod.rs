@@ -16,6 +16,7 @@ pub mod describe_share_group_offsets_response;
 pub mod elected_end_record;
 pub mod image_extension;
 pub mod last_copy_lost_record;
+pub mod later_metadata_record;
 pub mod list_share_records_request;
 pub mod list_share_records_response;
 pub mod mirror_append_request;
@@ -42,6 +43,7 @@ pub use describe_share_group_offsets_response::DescribeShareGroupOffsetsResponse
 pub use elected_end_record::ElectedEndRecord;
 pub use image_extension::ImageExtension;
 pub use last_copy_lost_record::LastCopyLostRecord;
+pub use later_metadata_record::LaterMetadataRecord;
 pub use list_share_records_request::ListShareRecordsRequest;
 pub use list_share_records_response::ListShareRecordsResponse;
 pub use mirror_append_request::MirrorAppendRequest;
@@ -72,6 +74,7 @@ macro_rules! if_changed {
 (ElectedEndRecord { $($item:item)* }) => { $($item)* };
 (ImageExtension { $($item:item)* }) => { $($item)* };
 (LastCopyLostRecord { $($item:item)* }) => { $($item)* };
+(LaterMetadataRecord { $($item:item)* }) => { $($item)* };
 (ListShareRecordsRequest { $($item:item)* }) => { $($item)* };
 (ListShareRecordsResponse { $($item:item)* }) => { $($item)* };
 (MirrorAppendRequest { $($item:item)* }) => { $($item)* };

@@ -164,6 +164,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<live::JoinGroupResponse>();
     visit.visit::<live::KRaftVersionRecord>();
     visit.visit::<live::LastCopyLostRecord>();
+    visit.visit::<live::LaterMetadataRecord>();
     visit.visit::<live::LeaderChangeMessage>();
     visit.visit::<live::LeaveGroupRequest>();
     visit.visit::<live::LeaveGroupResponse>();
