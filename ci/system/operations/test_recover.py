@@ -21,6 +21,10 @@ def recover(node, *words, code=0):
     return done.stderr if code else json.loads(done.stdout)
 
 
+def accept_later_metadata(node):
+    (node.data / "__cluster_metadata-0" / "metadata-rolled-back").unlink(missing_ok=True)
+
+
 def values(nodes, count):
     return [record.value().decode() for record in consume(nodes, "t", count)]
 
@@ -116,6 +120,7 @@ def test_old_metadata_can_be_recovered_twice_and_finds_the_later_objects(binary,
             assert values(node.start(), 3) == ["0", "1", "2"]
 
         produce(node, "t", ["3"])
+        accept_later_metadata(node)
         eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{3:020}.log").exists())
         node.stop()
         refusal = recover(node, "--from", tmp_path / "backup", code=1)
@@ -143,6 +148,7 @@ def test_a_backup_from_before_the_first_tiered_topic_does_not_hide_later_objects
 
     def upload():
         create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        accept_later_metadata(node)
         produce(node, "t", ["0"])
         eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
         node.stop()
@@ -308,7 +314,7 @@ def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_r
         eventually("health fails", lambda: "unrecovered replicas" in health(node))
         shutil.rmtree(next(node.data.glob("t-0.*-stray")))
         next(node.data.glob("broker.*-rolled-back")).unlink()
-        (node.data / "__cluster_metadata-0" / "metadata-rolled-back").unlink()
+        accept_later_metadata(node)
         eventually("health passes", lambda: not health(node))
     finally:
         node.close()
@@ -433,5 +439,27 @@ def test_followers_compare_their_logs_before_a_recovered_leader_applies_retentio
     eventually("the ISR is complete", lambda: len(metadata(cluster, "t").topics["t"].partitions[0].isrs) == 3)
     assert not any(any(node.data.glob("*-overruled")) for node in cluster.nodes.values())
     for node in cluster.nodes.values():
-        (node.data / "__cluster_metadata-0" / "metadata-rolled-back").unlink(missing_ok=True)
+        accept_later_metadata(node)
     eventually("retention resumes", lambda: watermarks(cluster, "t") == (1, 1))
+
+
+def test_a_corrected_recovery_has_the_records_that_the_first_attempt_uploaded(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "backup")
+        node.start().stop()
+        recover(node, "--from", tmp_path / "backup", "--new-cluster")
+        node.start()
+        for offset in range(3):
+            produce(node, "t", [str(offset)])
+            eventually("it is uploaded", lambda offset=offset: any(tmp_path.glob(f"store/*/t.*/0/{offset:020}-*.segment")))
+        node.stop()
+        former = node.data / (node.data / "__cluster_metadata-0" / "metadata-rolled-back").read_text().split('"')[1]
+        assert "present cluster has objects" in recover(node, "--from", former, code=1)
+        recover(node, "--from", former, "--skip-unknown-objects")
+        assert values(node.start(), 3) == ["0", "1", "2"]
+    finally:
+        node.close()

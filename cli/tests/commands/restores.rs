@@ -170,6 +170,7 @@ fn later_metadata_is_reported_without_a_recovery_and_the_next_recovery_keeps_the
     for restore in [
         "rm -r data/__cluster_metadata-0; mv backup/__cluster_metadata-0 data",
         "mv data/__cluster_metadata-0 backup/later.bak; rm -r data; mv backup data",
+        "mv data/*/journal.log backup/__cluster_metadata-0/journal.log.bak; rm -r data; mv backup data",
     ] {
         let node = while_stopped(
             Node::start("unrecovered-metadata"),

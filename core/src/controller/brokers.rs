@@ -6,7 +6,9 @@ use alloc::vec::Vec;
 use super::elections::Ended;
 use super::sessions::{fence, heard};
 use super::{Controller, Ruling, elections};
-use crate::command::{ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, Record};
+use crate::command::{
+    ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION,
+};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, MetaIndex};
 use crate::image::{Image, Registration};
@@ -195,6 +197,7 @@ impl Controller {
             metadata_offset: turn.image.index.0 as i64,
             went_back_nodes: turn.evidence.own.went_back.clone(),
             foreign_nodes: turn.evidence.own.foreign.clone(),
+            later_metadata_nodes: turn.later_metadata_to_relay(),
             ..BrokerHeartbeatResponse::default()
         };
         if let Err(code) = self.check_broker(turn.image, id, request.broker_epoch) {
@@ -283,7 +286,11 @@ impl Controller {
     /// This precedes the elections that the same heartbeat allows, so their leaders never start retention.
     fn record_later_metadata(&mut self, turn: &mut Turn<'_>, request: &BrokerHeartbeatRequest) {
         let (node_id, is_reported) = (request.broker_id, request.has_later_metadata);
-        if (is_reported || request.has_no_later_metadata)
+        turn.evidence.own.later_metadata.retain(|id| *id != node_id);
+        if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
+            let other = (is_reported && node_id != turn.me().0).then_some(node_id);
+            turn.evidence.own.later_metadata.extend(other);
+        } else if (is_reported || request.has_no_later_metadata)
             && (self.planned(turn.image))
                 .is_later_metadata_unrecorded(BrokerId(node_id), is_reported)
         {

@@ -380,7 +380,7 @@ pub(crate) fn unregister_broker(
     let image = controller.planned(turn.image);
     let (code, why) = match image.brokers.get(&id) {
         // A controller-only node that will not return has no other way to withdraw its report.
-        None if !image.later_metadata_nodes().contains(&id) => {
+        None if turn.later_metadata_nodes().all(|node| node != id) => {
             let why = format!("broker {id} is not registered");
             (ErrorCode::BrokerIdNotRegistered, why)
         }
@@ -390,6 +390,10 @@ pub(crate) fn unregister_broker(
         }
         _ => {
             let mut records = unregistered(image, id);
+            turn.evidence
+                .own
+                .later_metadata
+                .retain(|node| *node != id.0);
             records.push(Record::RemoveBroker(RemoveBrokerRecord {
                 broker_id: id.0,
                 ..RemoveBrokerRecord::default()

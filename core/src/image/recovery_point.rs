@@ -76,7 +76,6 @@ impl Image {
     /// Returns true if the controller has yet to record whether a node has evidence of later metadata.
     pub(crate) fn is_later_metadata_unrecorded(&self, node: BrokerId, is_reported: bool) -> bool {
         self.lineage.later_metadata.contains(&node) != is_reported
-            && self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
     }
 
     /// Returns true if this cluster lacks a part of `former`'s history, and that may have lost records.
@@ -87,7 +86,7 @@ impl Image {
         let Some(shared) = former.last_index_within(&self.all_runs()) else {
             // A recovery below feature level 4 keeps no history, but the level never falls.
             return former.metadata_version() > self.metadata_version()
-                || self.has_recovery_point() && self.lacks_partitions_of(former);
+                || former.cluster_id != self.cluster_id && self.lacks_partitions_of(former);
         };
         let has_run_since = former.brokers.iter().any(|(&id, broker)| {
             broker.epoch > shared.0 as i64 || former.bookmark_after(id, shared).is_some()

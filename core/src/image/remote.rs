@@ -471,8 +471,9 @@ impl Image {
             })
     }
 
-    /// Returns true if the metadata lists an object in this cluster's directory.
-    pub(crate) fn has_own_objects(&self) -> bool {
+    /// Returns true if the metadata lists an object in this cluster's directory. Unstable.
+    #[doc(hidden)]
+    pub fn has_own_objects(&self) -> bool {
         let mut logs = (self.remote.topics.values()).flat_map(|topic| topic.logs.values());
         logs.any(|log| log.own_objects().next_back().is_some())
     }

@@ -111,6 +111,7 @@ impl Session {
         turn.evidence.relayed = SuspectNodes {
             went_back: answer.went_back_nodes.clone(),
             foreign: answer.foreign_nodes.clone(),
+            later_metadata: answer.later_metadata_nodes.clone(),
         };
         let upto = u64::try_from(answer.metadata_offset).unwrap_or(0);
         // If this broker lags, it must come to the end of one answer before it begins with the next.
@@ -155,6 +156,7 @@ impl Session {
         before: QuorumRole,
     ) {
         turn.evidence.relayed = SuspectNodes::default();
+        turn.evidence.own.later_metadata.clear();
         // A controller-only node leads no partition, and has nothing to doubt unless it is active.
         if turn.is_controller() || !turn.config.is_broker {
             self.on_own_command(turn, replicas);

@@ -32,6 +32,8 @@ pub(crate) struct SuspectNodes {
     pub(crate) went_back: Vec<i32>,
     /// The nodes of another cluster.
     pub(crate) foreign: Vec<i32>,
+    /// The nodes that report [`Finding::LaterMetadata`], until the metadata has that. Below feature level 4 it never does.
+    pub(crate) later_metadata: Vec<i32>,
 }
 
 impl Evidence {
@@ -54,10 +56,22 @@ impl Evidence {
 }
 
 impl Turn<'_> {
-    /// Returns the nodes that report [`Finding::LaterMetadata`], perhaps this one twice.
+    /// Returns the nodes that report [`Finding::LaterMetadata`], some perhaps twice.
     pub(crate) fn later_metadata_nodes(&self) -> impl Iterator<Item = BrokerId> {
         let recorded = self.image.later_metadata_nodes().iter().copied();
-        recorded.chain((self.evidence.has_later_metadata == Some(true)).then(|| self.me()))
+        let heard =
+            (self.evidence.own.later_metadata.iter()).chain(&self.evidence.relayed.later_metadata);
+        recorded
+            .chain(heard.copied().map(BrokerId))
+            .chain((self.evidence.has_later_metadata == Some(true)).then(|| self.me()))
+    }
+
+    /// Returns the reports that the active controller passes on in its heartbeat responses.
+    pub(crate) fn later_metadata_to_relay(&self) -> Vec<i32> {
+        let unrecorded = self
+            .later_metadata_nodes()
+            .filter(|id| self.image.is_later_metadata_unrecorded(*id, true));
+        unrecorded.map(|id| id.0).collect()
     }
 
     /// Returns this node's [`Finding::LaterMetadata`], if the controller has yet to record it.

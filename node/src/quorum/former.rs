@@ -13,7 +13,7 @@ use highwater_core::live::{Event, Finding};
 use highwater_core::metadata::Image;
 use highwater_raft::Saved;
 
-use super::journal::{FOLDER, read_intact};
+use super::journal::{FILE, FOLDER, read_intact, read_intact_file};
 use crate::config::settings::Settings;
 use crate::io::{clock, disk, task};
 use crate::runtime::Sender;
@@ -27,6 +27,11 @@ const COMPARED: &str = "former-compared";
 /// Is written after a report, and tells one that an operator has removed from one that was lost with the directory.
 const REPORTED: &str = "former-reported";
 
+const UNKNOWN: &str = "unknown";
+
+/// How many levels of directories are searched.
+const MAX_DEPTH: usize = 3;
+
 /// How soon the health check follows an operator who removes the report.
 const INTERVAL: Duration = Duration::from_secs(2);
 
@@ -36,8 +41,8 @@ pub(crate) struct Check {
     data: PathBuf,
     image: Image,
     bookmarks: Vec<String>,
-    /// The check has found something, even if it has failed to write the report.
-    is_later: bool,
+    /// The lines of the report, even if it could not be written.
+    findings: BTreeSet<String>,
     is_done: bool,
 }
 
@@ -48,7 +53,7 @@ impl Check {
             data: settings.data.clone(),
             image: image.clone(),
             bookmarks: bookmark.earlier.clone(),
-            is_later: false,
+            findings: BTreeSet::new(),
             is_done: false,
         }
     }
@@ -62,7 +67,11 @@ impl Check {
         };
         task::spawn(async move {
             loop {
-                let exists = self.run().await.ok().or(self.is_later.then_some(true));
+                let exists = self
+                    .run()
+                    .await
+                    .ok()
+                    .or_else(|| self.findings.first().map(|_| true));
                 if exists.is_some_and(|exists| !send(exists) || !exists) {
                     return;
                 }
@@ -82,10 +91,16 @@ impl Check {
             if self.image.later_metadata_nodes().contains(&self.me)
                 && !disk::exists(&directory.join(REPORTED)).await?
             {
-                self.on_later(FOLDER, None);
+                self.on_later(UNKNOWN, None);
             }
-            if self.is_later {
-                replace(&report, &[]).await?;
+            if !self.findings.is_empty() {
+                let earlier = disk::read_file(&report).await.unwrap_or_default();
+                self.findings.extend(
+                    String::from_utf8_lossy(&earlier)
+                        .split_inclusive('\n')
+                        .map(String::from),
+                );
+                replace(&report, String::from_iter(self.findings.clone()).as_bytes()).await?;
                 replace(&directory.join(REPORTED), &[]).await?;
             }
             if compared != known {
@@ -106,11 +121,14 @@ impl Check {
         formers: &[PathBuf],
         compared: &mut BTreeSet<String>,
     ) -> io::Result<()> {
-        // The broker logs `metadata_older_than_logs` for these, which only a recovery ends.
-        self.is_later |= self
+        // Only a recovery ends this, so it is reported at every start.
+        if self
             .bookmarks
             .iter()
-            .any(|it| self.image.lacks_bookmark(it));
+            .any(|it| self.image.lacks_bookmark(it))
+        {
+            self.on_later(UNKNOWN, None);
+        }
         let mut lost = self.bookmarks.clone();
         lost.retain(|it| self.image.has_never_passed(it) && compared.insert(it.clone()));
         // A recovery below feature level 4 keeps no history to compare with.
@@ -118,7 +136,7 @@ impl Check {
         if !has_history && self.bookmarks.iter().any(|it| it == RECOVERED) {
             lost.clear();
         }
-        for path in self.candidates().await? {
+        for path in formers.iter().cloned().chain(self.copies(formers).await?) {
             let (name, is_former) = (path.to_string_lossy(), formers.contains(&path));
             // What is harmless for one recovery can be later than the next.
             if is_former
@@ -129,60 +147,75 @@ impl Check {
             {
                 continue;
             }
-            let (saved, is_corrupt) = read_intact(&self.data.join(&path))
-                .await
-                .unwrap_or_else(|_| (Saved::default(), true));
+            let read = match is_former {
+                true => read_intact(&self.data.join(&path)).await,
+                false => read_intact_file(&self.data.join(&path)).await,
+            };
+            let (saved, is_corrupt) = read.unwrap_or_else(|_| (Saved::default(), true));
             let other = saved.latest_image();
             lost.retain(|it| other.has_never_passed(it));
+            let may_be_ancestor = !has_history
+                && !formers.is_empty()
+                && other.cluster_id != self.image.cluster_id
+                && other.metadata_version() <= self.image.metadata_version();
             // An operator can use a name twice.
-            if (self.image.lacks_history_of(&other) || is_corrupt && is_former && has_history)
+            if (self.image.lacks_history_of(&other) && !may_be_ancestor
+                || is_corrupt && is_former && has_history)
                 && compared.insert(format!("{name}@{}", other.bookmark().unwrap_or_default()))
             {
-                self.on_later(&name, (!is_corrupt).then_some(&other));
+                self.on_later(
+                    name.trim_end_matches(&format!("/{FILE}")),
+                    (!is_corrupt).then_some(&other),
+                );
             }
         }
         // The metadata of these bookmarks is gone, so nothing shows that its changes were harmless.
         if !lost.is_empty() {
-            self.on_later(".", None);
+            self.on_later(UNKNOWN, None);
         }
         Ok(())
     }
 
-    /// Returns the directories in which an operator or a recovery may have left metadata, up to three levels deep.
-    async fn candidates(&self) -> io::Result<Vec<PathBuf>> {
+    /// Returns the metadata logs that an operator has left in the data directory, also under a name such as `journal.log.bak`.
+    async fn copies(&self, formers: &[PathBuf]) -> io::Result<Vec<PathBuf>> {
         let is_partition = |name: &str| {
             (name.rsplit_once('-')).is_some_and(|(topic, number)| {
                 number.parse::<u32>().is_ok() && self.image.topics.contains_key(topic)
             })
         };
-        let mut paths = Vec::new();
-        for outer in disk::list(&self.data).await? {
-            if !outer.dir || is_partition(&outer.name) {
-                continue;
-            }
-            let path = PathBuf::from(&outer.name);
-            let inner = match disk::list(&self.data.join(&path)).await {
+        let (mut found, mut pending) = (Vec::new(), vec![(PathBuf::new(), 0)]);
+        while let Some((directory, depth)) = pending.pop() {
+            let entries = match disk::list(&self.data.join(&directory)).await {
                 // Such as `lost+found`.
-                Err(_) if outer.name != FOLDER => continue,
+                Err(_) if depth > 0 => continue,
                 listed => listed?,
             };
-            for inner in inner.iter().filter(|it| it.dir && !is_partition(&it.name)) {
-                paths.extend([path.join(&inner.name), path.join(&inner.name).join(FOLDER)]);
+            let is_own = directory == Path::new(FOLDER) || formers.contains(&directory);
+            for disk::Entry { name, dir, .. } in entries {
+                if dir && depth < MAX_DEPTH && !is_partition(&name) {
+                    pending.push((directory.join(name), depth + 1));
+                } else if !dir && name.contains(FILE) && !(is_own && name == FILE) {
+                    found.push(directory.join(name));
+                }
             }
-            paths.extend((outer.name != FOLDER).then_some(path));
         }
-        Ok(paths)
+        Ok(found)
     }
 
     fn on_later(&mut self, folder: &str, metadata: Option<&Image>) {
-        self.is_later = true;
         let configs = metadata.map(|other| self.image.differing_configs(other).join("; "));
-        tracing::error!(
-            event = "metadata_rolled_back",
-            folder,
-            configs = configs.as_deref().unwrap_or("unknown"),
-            "the cluster lacks later metadata, so retention and compaction are suspended; see docs/operations.md#later-metadata"
-        );
+        let configs = configs.as_deref().unwrap_or(UNKNOWN);
+        if self
+            .findings
+            .insert(format!("folder={folder:?} configs={configs:?}\n"))
+        {
+            tracing::error!(
+                event = "metadata_rolled_back",
+                folder,
+                configs,
+                "the cluster lacks later metadata, so retention and compaction are suspended; see docs/operations.md#later-metadata"
+            );
+        }
     }
 }
 

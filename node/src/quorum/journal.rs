@@ -299,22 +299,25 @@ async fn write_trailer(file: &File, end: u64) {
 
 /// Reads a metadata directory's journal without changing it. Also returns whether the result ends before a corrupt entry.
 pub(super) async fn read_intact(folder: &Path) -> io::Result<(Saved, bool)> {
-    let mut path = folder.join(FILE);
     let mut best: Option<(Saved, bool)> = None;
     // A voter starts a new journal beside a corrupt one, and has nothing in it while there is no quorum.
     for name in [FILE, DAMAGED] {
-        path.set_file_name(name);
-        let bytes = match disk::read_file(&path).await {
+        let read = match read_intact_file(&folder.join(name)).await {
             Err(error) if error.kind() == ErrorKind::NotFound => continue,
             read => read?,
         };
-        let mut rest = bytes.clone();
-        let (saved, _) = replay(&mut rest).map_err(|error| strange(&path, &error.to_string()))?;
         if best.as_ref().is_none_or(|(best, _)| !best.has_commands()) {
-            best = Some((saved, rest.len() > FRAME_HEAD));
+            best = Some(read);
         }
     }
     Ok(best.unwrap_or_default())
+}
+
+/// As [`read_intact`], for one file with any name.
+pub(super) async fn read_intact_file(path: &Path) -> io::Result<(Saved, bool)> {
+    let mut rest = disk::read_file(path).await?;
+    let (saved, _) = replay(&mut rest).map_err(|error| strange(path, &error.to_string()))?;
+    Ok((saved, rest.len() > FRAME_HEAD))
 }
 
 /// Writes a journal with these records, or an empty one, into an empty directory.

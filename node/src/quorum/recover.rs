@@ -16,7 +16,8 @@ use highwater_core::wire::Uuid;
 use highwater_raft::Saved;
 
 use self::objects::{
-    adopt_later_objects, find_store, has_ignored_store, has_tiered_topic, left_out, store_error,
+    adopt_later_objects, find_store, has_ignored_store, has_tiered_topic, left_out,
+    objects_of_other_cluster, store_error,
 };
 use super::journal::{self, FOLDER};
 use crate::config::settings::Settings;
@@ -163,7 +164,9 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             let contested = adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;
-            let checked = left_out(store, &image, contested, &late).await.and_then(|objects| {
+            let others = objects_of_other_cluster(data, &image).await;
+            let checked = left_out(store, &image, contested, &late).await.and_then(|mut objects| {
+                objects.extend(others);
                 if objects.is_empty() || options.skips_unknown_objects {
                     found.skipped_objects = objects;
                     return Ok(());

@@ -9,13 +9,9 @@ const COMPARISON_TIMEOUT_MS: u64 = 30_000;
 impl Partition {
     /// Returns true if neither retention nor compaction may delete this replica's records now.
     pub(in crate::replica) fn is_cleanup_suspended(&self, turn: &Turn<'_>) -> bool {
-        // The later metadata may have had another retention or cleanup policy.
-        turn.later_metadata_nodes().next().is_some() || self.is_local_retention_suspended(turn)
-    }
-
-    /// Returns true if even uploaded records must stay. A broker with newer logs awaits a recovery, which may leave out its objects.
-    pub(in crate::replica) fn is_local_retention_suspended(&self, turn: &Turn<'_>) -> bool {
-        turn.evidence.has_newer_logs
+        // The later metadata may have other configs, and a recovery from it leaves out this cluster's objects.
+        turn.later_metadata_nodes().next().is_some()
+            || turn.evidence.has_newer_logs
             || turn.image.has_recovery_point() && self.awaits_replicas(turn)
     }
 

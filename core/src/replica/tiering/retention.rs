@@ -137,7 +137,7 @@ impl Tiering {
             max_end,
             turn.now.wall,
         )
-        .filter(|_| !partition.is_local_retention_suspended(turn));
+        .filter(|_| !partition.is_cleanup_suspended(turn));
         let start = tier.start.max(expired.unwrap_or(0));
         if start > log.start() {
             self.delete_local(turn, table, id, start);

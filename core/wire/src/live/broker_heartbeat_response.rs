@@ -25,6 +25,8 @@ pub struct BrokerHeartbeatResponse {
     pub went_back_nodes: Vec<i32>,
     /// Versions 0+, tag 9003. Highwater's own.
     pub foreign_nodes: Vec<i32>,
+    /// Versions 0+, tag 9004. Highwater's own.
+    pub later_metadata_nodes: Vec<i32>,
 }
 
 impl Default for BrokerHeartbeatResponse {
@@ -38,6 +40,7 @@ impl Default for BrokerHeartbeatResponse {
             metadata_offset: -1,
             went_back_nodes: Vec::new(),
             foreign_nodes: Vec::new(),
+            later_metadata_nodes: Vec::new(),
         }
     }
 }
@@ -55,6 +58,7 @@ impl Part for BrokerHeartbeatResponse {
             metadata_offset: -1,
             went_back_nodes: Vec::new(),
             foreign_nodes: Vec::new(),
+            later_metadata_nodes: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -62,6 +66,7 @@ impl Part for BrokerHeartbeatResponse {
                 9001 => it.metadata_offset = r.i64()?,
                 9002 => it.went_back_nodes = r.array(true, v)?,
                 9003 => it.foreign_nodes = r.array(true, v)?,
+                9004 => it.later_metadata_nodes = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -88,6 +93,11 @@ impl Part for BrokerHeartbeatResponse {
         if !self.foreign_nodes.is_empty() {
             let tag = w.open_tag(&tags, 9003);
             w.array(true, v, &self.foreign_nodes)?;
+            w.close_tag(tag)?;
+        }
+        if !self.later_metadata_nodes.is_empty() {
+            let tag = w.open_tag(&tags, 9004);
+            w.array(true, v, &self.later_metadata_nodes)?;
             w.close_tag(tag)?;
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::path::Path;
 
 use highwater_core::metadata::Image;
 use highwater_core::remote::{
@@ -12,6 +13,7 @@ use highwater_core::wire::Uuid;
 use super::{Recovered, refuse};
 use crate::config::settings::Settings;
 use crate::io::store::Store;
+use crate::quorum::journal::{self, FOLDER};
 use crate::tiering::read_index;
 
 /// How an operator recovers without the object store.
@@ -89,6 +91,19 @@ pub(super) async fn left_out(
         .collect())
 }
 
+/// Describes the objects of the node's present cluster, if that has another id than `image`. A recovery with `--new-cluster` leaves no
+/// successor marker, but may have uploaded the only copy of earlier records.
+pub(super) async fn objects_of_other_cluster(data: &Path, image: &Image) -> Option<String> {
+    let own = journal::read_intact(&data.join(FOLDER))
+        .await
+        .ok()?
+        .0
+        .latest_image();
+    let id = own.cluster_id?;
+    (own.public_cluster_id() != image.public_cluster_id() && own.has_own_objects())
+        .then(|| format!("this node's present cluster has objects in {id}/, which can have the only copy of earlier records too"))
+}
+
 /// Refuses if an earlier recovery has continued this cluster, and has uploaded records that this one would leave out.
 async fn check_successors(store: &Store, cluster_id: Uuid) -> io::Result<()> {
     let (mut pending, mut seen) = (vec![cluster_id], BTreeSet::new());
@@ -106,7 +121,8 @@ async fn check_successors(store: &Store, cluster_id: Uuid) -> io::Result<()> {
             if !topics.is_empty() {
                 refuse(&format!(
                     "an earlier recovery has continued this metadata as the cluster with the internal id {id}, whose objects of {} \
-                     would be left out: recover that cluster's metadata instead, or delete {} from the store to go on without them",
+                     would be left out, although they can have the only copy of earlier records too: recover that cluster's metadata \
+                     instead, or delete {} from the store to go on without them",
                     topics.join(", "),
                     marker.key
                 ))?;
