@@ -457,9 +457,11 @@ def test_a_corrected_recovery_has_the_records_that_the_first_attempt_uploaded(bi
             produce(node, "t", [str(offset)])
             eventually("it is uploaded", lambda offset=offset: any(tmp_path.glob(f"store/*/t.*/0/{offset:020}-*.segment")))
         node.stop()
-        former = node.data / (node.data / "__cluster_metadata-0" / "metadata-rolled-back").read_text().split('"')[1]
+        report = node.data / "__cluster_metadata-0" / "metadata-rolled-back"
+        former, first_id = node.data / report.read_text().split('"')[1], next(tmp_path.glob("store/*/t.*")).parent.name
         assert "present cluster has objects" in recover(node, "--from", former, code=1)
         recover(node, "--from", former, "--skip-unknown-objects")
         assert values(node.start(), 3) == ["0", "1", "2"]
+        assert f'objects="{first_id}/"' in report.read_text()
     finally:
         node.close()

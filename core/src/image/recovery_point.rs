@@ -88,8 +88,10 @@ impl Image {
             return former.metadata_version() > self.metadata_version()
                 || former.cluster_id != self.cluster_id && self.lacks_partitions_of(former);
         };
+        // The first write after that point has a bookmark of that very index.
+        let before = MetaIndex(shared.0.saturating_sub(1));
         let has_run_since = former.brokers.iter().any(|(&id, broker)| {
-            broker.epoch > shared.0 as i64 || former.bookmark_after(id, shared).is_some()
+            broker.epoch > shared.0 as i64 || former.bookmark_after(id, before).is_some()
         });
         shared < former.index
             && (has_run_since
@@ -277,8 +279,8 @@ mod tests {
         );
         assert_eq!(fork.index_of_bookmarks(&found[1..]), Some(MetaIndex(7)));
         for (record, counts) in [
-            (bookmark(1, 3), false),
-            (bookmark(1, 4), true),
+            (bookmark(2, 2), false),
+            (bookmark(1, 3), true),
             (bookmark(2, 4), true),
             (start(2), true),
             (Record::Topic(TopicRecord::default()), true),

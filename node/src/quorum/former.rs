@@ -205,14 +205,22 @@ impl Check {
     fn on_later(&mut self, folder: &str, metadata: Option<&Image>) {
         let configs = metadata.map(|other| self.image.differing_configs(other).join("; "));
         let configs = configs.as_deref().unwrap_or(UNKNOWN);
-        if self
-            .findings
-            .insert(format!("folder={folder:?} configs={configs:?}\n"))
-        {
+        // The objects of a predecessor were added by the recovery, or named in its refusal.
+        let objects = metadata.map(|other| match other.cluster_id {
+            Some(id) if other.has_own_objects() && self.image.predecessors().all(|it| it != id) => {
+                format!("{id}/")
+            }
+            _ => String::new(),
+        });
+        let objects = objects.as_deref().unwrap_or(UNKNOWN);
+        if self.findings.insert(format!(
+            "folder={folder:?} configs={configs:?} objects={objects:?}\n"
+        )) {
             tracing::error!(
                 event = "metadata_rolled_back",
                 folder,
                 configs,
+                objects,
                 "the cluster lacks later metadata, so retention and compaction are suspended; see docs/operations.md#later-metadata"
             );
         }

@@ -132,8 +132,8 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             && let Ok(true) = has_ignored_store(settings, &image, id).await
         {
             refuse(
-                "the first node was recovered without this node's object store, whose objects would be left out: set \
-                 remote.log.storage.url there and recover it again with --from and its former metadata, or add --skip-unknown-objects",
+                "the first node was recovered without this node's object store, or with --new-cluster, so later objects would be left out: \
+                 recover it again with remote.log.storage.url, with --from and its former metadata, and without --new-cluster, or add --skip-unknown-objects",
             )?;
         }
         (id, None)
