@@ -465,3 +465,42 @@ def test_a_corrected_recovery_has_the_records_that_the_first_attempt_uploaded(bi
         assert f'objects="{first_id}/"' in report.read_text()
     finally:
         node.close()
+
+
+def test_a_recovery_reports_the_retention_of_later_objects(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1, retention_ms=1)
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "backup")
+        subprocess.check_call([binary, "configs", "set", "topic", "t", "retention.ms=-1", "-b", node.start().address])
+        produce(node, "t", ["0"])
+        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
+        node.stop()
+        shutil.rmtree(node.data)
+        (tmp_path / "backup").rename(node.data)
+        recover(node)
+        assert "topic t retention.ms=-1" in (node.data / "__cluster_metadata-0" / "metadata-rolled-back").read_text()
+        assert values(node.start(), 1) == ["0"] and "suspended retention" in health(node)
+    finally:
+        node.close()
+
+
+def test_records_that_only_the_left_out_history_has_deleted_survive_a_recovery(cluster):
+    intact, *others = cluster.nodes.values()
+    create(cluster, "t", 3, 3)
+    for partition in range(3):
+        produce(cluster, "t", ["first", "second"], partition)
+    intact.stop()
+    create(others[0], "later")
+    subprocess.check_call([intact.binary, "topics", "delete-records", "t", "--before", "1", "-b", others[0].address])
+    cluster.kill()
+    join_id = recover(intact)["join_id"]
+    for node in others:
+        recover(node, "--join", join_id)
+    cluster.start()
+    eventually("the ISRs are complete", lambda: all(len(it.isrs) == 3 for it in metadata(cluster, "t").topics["t"].partitions.values()))
+    for number, partition in metadata(cluster, "t").topics["t"].partitions.items():
+        overruled = [node for node in cluster.nodes.values() if any(node.data.glob(f"t-{number}.*-overruled"))]
+        assert overruled == (others if partition.leader == intact.number else [intact])

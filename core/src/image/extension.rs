@@ -79,6 +79,7 @@ impl Image {
                 (row.boot, row.sequence) = (boot as i64, sequence as i64);
                 extension.former_commands.push(row);
             }
+            extension.former_configs_crc = point.configs_crc as i32;
             extension.former_cluster_id = point.cluster_id;
             extension.former_index = point.index.0 as i64;
         }
@@ -128,6 +129,7 @@ impl Image {
                     .iter()
                     .map(|row| (row.boot as u64, row.sequence as u64))
                     .collect(),
+                configs_crc: extension.former_configs_crc as u32,
                 cluster_id: extension.former_cluster_id,
                 index: MetaIndex(extension.former_index as u64),
             }),

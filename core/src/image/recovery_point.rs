@@ -21,6 +21,8 @@ pub(super) struct RecoveryPoint {
     pub(super) index: MetaIndex,
     /// The last command of each of its runs, also from before earlier recoveries, oldest first.
     pub(super) runs: Arc<[CommandId]>,
+    /// Shows that the cluster has run with other configs than later metadata, even if an operator has corrected them since.
+    pub(super) configs_crc: u32,
 }
 
 impl Image {
@@ -29,8 +31,28 @@ impl Image {
         (self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION).then_some(RecoveryPoint {
             cluster_id: self.cluster_id?,
             index: self.index,
+            configs_crc: self.configs_crc(),
             runs: runs[runs.len().saturating_sub(MAX_RUNS)..].into(),
         })
+    }
+
+    /// Covers the same configs as [`Self::differing_configs`].
+    fn configs_crc(&self) -> u32 {
+        let topics = self
+            .topics
+            .iter()
+            .map(|(name, topic)| (name, &topic.configs, ""));
+        let brokers = self
+            .configs
+            .iter()
+            .map(|((_, name), configs)| (name, configs, "log."));
+        let mut crc = 0;
+        for (name, configs, prefix) in topics.chain(brokers) {
+            for (key, value) in configs.iter().filter(|(key, _)| key.starts_with(prefix)) {
+                crc = crc32c::crc32c_append(crc, format!("{name} {key}={value}\n").as_bytes());
+            }
+        }
+        crc
     }
 
     fn all_runs(&self) -> Vec<CommandId> {
@@ -93,10 +115,14 @@ impl Image {
         let has_run_since = former.brokers.iter().any(|(&id, broker)| {
             broker.epoch > shared.0 as i64 || former.bookmark_after(id, before).is_some()
         });
+        let has_other_configs = match &self.lineage.recovery_point {
+            Some(point) if former.cluster_id == Some(point.cluster_id) => {
+                former.configs_crc() != point.configs_crc
+            }
+            _ => !self.differing_configs(former).is_empty(),
+        };
         shared < former.index
-            && (has_run_since
-                || !self.differing_configs(former).is_empty()
-                || self.lacks_partitions_of(former))
+            && (has_run_since || has_other_configs || self.lacks_partitions_of(former))
     }
 
     /// Returns the index up to which this history is that of `runs`, unless they share nothing. A refused proposal has used a sequence
@@ -119,6 +145,21 @@ impl Image {
             self.topic_by_id(topic.id)
                 .is_none_or(|(_, own)| own.partitions.len() < topic.partitions.len())
         })
+    }
+
+    /// Returns true if `other` lists objects in its own directory that this cluster may not list. Unstable.
+    #[doc(hidden)]
+    pub fn may_lack_objects_of(&self, other: &Self) -> bool {
+        let is_ahead = |topic_id, number| {
+            let [own, others] =
+                [self, other].map(|it| it.remote_log(topic_id, number).map_or(0, |log| log.end()));
+            own < others
+        };
+        other.has_own_objects()
+            && (self.predecessors().all(|id| Some(id) != other.cluster_id)
+                || other.topics.values().any(|topic| {
+                    (0..topic.partitions.len() as i32).any(|number| is_ahead(topic.id, number))
+                }))
     }
 
     /// Describes `other`'s values of the topic configs and the brokers' `log.*` configs in which it differs. Unstable.
@@ -278,6 +319,14 @@ mod tests {
             Some(backup.index)
         );
         assert_eq!(fork.index_of_bookmarks(&found[1..]), Some(MetaIndex(7)));
+        let (mut former, mut corrected) = (backup.clone(), recovered.clone());
+        apply(&mut former, &bookmark(2, 2));
+        former.configs.insert(
+            (crate::image::configs::ResourceType::Broker, "".into()),
+            [("log.retention.ms".into(), "-1".into())].into(),
+        );
+        corrected.configs.clone_from(&former.configs);
+        assert!(corrected.lacks_history_of(&former));
         for (record, counts) in [
             (bookmark(2, 2), false),
             (bookmark(1, 3), true),

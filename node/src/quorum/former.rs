@@ -94,14 +94,7 @@ impl Check {
                 self.on_later(UNKNOWN, None);
             }
             if !self.findings.is_empty() {
-                let earlier = disk::read_file(&report).await.unwrap_or_default();
-                self.findings.extend(
-                    String::from_utf8_lossy(&earlier)
-                        .split_inclusive('\n')
-                        .map(String::from),
-                );
-                replace(&report, String::from_iter(self.findings.clone()).as_bytes()).await?;
-                replace(&directory.join(REPORTED), &[]).await?;
+                add_to_report(&self.data, self.findings.clone()).await?;
             }
             if compared != known {
                 // On a full disk the next start compares again.
@@ -205,17 +198,14 @@ impl Check {
     fn on_later(&mut self, folder: &str, metadata: Option<&Image>) {
         let configs = metadata.map(|other| self.image.differing_configs(other).join("; "));
         let configs = configs.as_deref().unwrap_or(UNKNOWN);
-        // The objects of a predecessor were added by the recovery, or named in its refusal.
         let objects = metadata.map(|other| match other.cluster_id {
-            Some(id) if other.has_own_objects() && self.image.predecessors().all(|it| it != id) => {
+            Some(id) if self.image.may_lack_objects_of(other) => {
                 format!("{id}/")
             }
             _ => String::new(),
         });
         let objects = objects.as_deref().unwrap_or(UNKNOWN);
-        if self.findings.insert(format!(
-            "folder={folder:?} configs={configs:?} objects={objects:?}\n"
-        )) {
+        if self.findings.insert(line(folder, configs, objects)) {
             tracing::error!(
                 event = "metadata_rolled_back",
                 folder,
@@ -225,6 +215,34 @@ impl Check {
             );
         }
     }
+}
+
+fn line(folder: &str, configs: &str, objects: &str) -> String {
+    format!("folder={folder:?} configs={configs:?} objects={objects:?}\n")
+}
+
+async fn add_to_report(data: &Path, mut lines: BTreeSet<String>) -> io::Result<()> {
+    let report = data.join(LATER_METADATA);
+    let earlier = disk::read_file(&report).await.unwrap_or_default();
+    lines.extend(
+        String::from_utf8_lossy(&earlier)
+            .split_inclusive('\n')
+            .map(String::from),
+    );
+    replace(&report, String::from_iter(lines).as_bytes()).await?;
+    replace(&data.join(FOLDER).join(REPORTED), &[]).await
+}
+
+/// Reports the configs that a recovery has found in later objects.
+pub(super) async fn report_configs(data: &Path, configs: &BTreeSet<String>) -> io::Result<()> {
+    if configs.is_empty() {
+        return Ok(());
+    }
+    add_to_report(
+        data,
+        configs.iter().map(|it| line(UNKNOWN, it, "")).collect(),
+    )
+    .await
 }
 
 /// Returns the `former.*` directories, relative to the data directory.

@@ -5,6 +5,7 @@
 
 mod objects;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -126,6 +127,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         || own.is_behind(&Bookmark::read(from).await)
             && claim::check_owner(from, me.0).await.is_ok();
     let (mut new_markers, needs_store) = (None, has_tiered_topic(&image));
+    let mut later_configs = BTreeSet::new();
     let (id, records) = if let RecoveryKind::Join(id) = options.kind {
         check_joiner(settings, &saved, id).await?;
         if !options.skips_unknown_objects
@@ -161,7 +163,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             let (taken, late) = taken.map_err(store_error)?;
             inventory = Some(taken);
             image.begin_recovery();
-            let contested = adopt_later_objects(&mut image, store, &mut found)
+            let contested = adopt_later_objects(&mut image, store, &mut found, &mut later_configs)
                 .await
                 .map_err(store_error)?;
             let others = objects_of_other_cluster(data, &image).await;
@@ -238,6 +240,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             .await?;
     }
     found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
+    super::former::report_configs(data, &later_configs).await?;
     keep_bookmarks(data, found.set_aside.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)

@@ -43,6 +43,7 @@ pub(in crate::replica) fn reconcile(
     partition: &mut Partition,
     part: &FetchedPartition,
 ) -> Result<NextStep, Fault> {
+    check_cleanup(turn, partition, part)?;
     if let Some(next) = check_epochs(turn, partition, part)? {
         return Ok(next);
     }
@@ -101,6 +102,32 @@ pub(in crate::replica) fn reconcile(
         return Ok(NextStep::Fetch);
     }
     Ok(NextStep::Append)
+}
+
+/// Fails a log from before a recovery if it or the leader's may have been trimmed or compacted with outdated configs. The follower would
+/// otherwise delete the last copy of records, or join the ISR without records that the leader has.
+fn check_cleanup(
+    turn: &Turn<'_>,
+    partition: &Partition,
+    part: &FetchedPartition,
+) -> Result<(), Fault> {
+    let is_due = partition.epoch_check.may_have_forked
+        && part.error_code == ErrorCode::None.code()
+        && part.log_start >= 0
+        && turn.later_metadata_nodes().next().is_some();
+    let Some(log) = partition.log().filter(|_| is_due) else {
+        return Ok(());
+    };
+    let uploaded =
+        (turn.image.remote_log(part.topic_id, part.partition)).map_or(0, |remote| remote.end());
+    let was_compacted = partition.settings.compaction.is_none() && log.compacted() > log.start();
+    if was_compacted || log.start().max(uploaded) != part.log_start.max(uploaded) {
+        return Err(Fault::Overruled {
+            leader_end: part.high_watermark,
+            end: log.end(),
+        });
+    }
+    Ok(())
 }
 
 /// Case 1, for an empty log that starts after the leader's. Its last epoch is unknown, and the leader may have other records before it.

@@ -45,6 +45,8 @@ pub struct ImageExtension {
     pub former_commands: Vec<ExtensionFormerCommand>,
     /// Versions 0+, tag 9.
     pub later_metadata_nodes: Vec<i32>,
+    /// Versions 0+, tag 10.
+    pub former_configs_crc: i32,
 }
 
 impl Part for ImageExtension {
@@ -67,6 +69,7 @@ impl Part for ImageExtension {
             former_index: 0,
             former_commands: Vec::new(),
             later_metadata_nodes: Vec::new(),
+            former_configs_crc: 0,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -80,6 +83,7 @@ impl Part for ImageExtension {
                 6 => it.former_index = r.i64()?,
                 7 => it.former_commands = r.array(true, v)?,
                 9 => it.later_metadata_nodes = r.array(true, v)?,
+                10 => it.former_configs_crc = r.i32()?,
                 _ => r.skip_tag(),
             }
         }
@@ -137,6 +141,11 @@ impl Part for ImageExtension {
         if !self.later_metadata_nodes.is_empty() {
             let tag = w.open_tag(&tags, 9);
             w.array(true, v, &self.later_metadata_nodes)?;
+            w.close_tag(tag)?;
+        }
+        if self.former_configs_crc != 0 {
+            let tag = w.open_tag(&tags, 10);
+            w.i32(self.former_configs_crc);
             w.close_tag(tag)?;
         }
         Ok(())

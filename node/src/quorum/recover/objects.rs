@@ -6,7 +6,7 @@ use std::path::Path;
 
 use highwater_core::metadata::Image;
 use highwater_core::remote::{
-    Fork, ObjectName, TopicDirectory, marker_directory, successor_in, successor_marker,
+    Fork, ObjectIndex, ObjectName, TopicDirectory, marker_directory, successor_in, successor_marker,
 };
 use highwater_core::wire::Uuid;
 
@@ -195,6 +195,7 @@ pub(super) async fn adopt_later_objects(
     image: &mut Image,
     store: &Store,
     found: &mut Recovered,
+    later_configs: &mut BTreeSet<String>,
 ) -> io::Result<Option<Contested>> {
     let markers = store
         .list(&marker_directory(image.cluster_id.unwrap_or_default()))
@@ -229,6 +230,9 @@ pub(super) async fn adopt_later_objects(
             {
                 let index = read_index(store, &entry).await;
                 let index = index.map_err(|error| io::Error::other(error.message))?;
+                if index.fields().end_offset > log.end() {
+                    later_configs.extend(differing_cleanup(image, topic, &index));
+                }
                 objects.push((name.base, index.segment(name.upload)));
             }
         }
@@ -244,4 +248,31 @@ pub(super) async fn adopt_later_objects(
     }
     let fork = fork.filter(|_| !partitions.is_empty());
     Ok(fork.map(|fork| Contested { fork, partitions }))
+}
+
+/// Describes the retention and cleanup configs with which an object was uploaded, where the metadata has others.
+fn differing_cleanup(image: &Image, topic_id: Uuid, object: &ObjectIndex) -> Vec<String> {
+    let describe = |key: &str| {
+        let (name, topic) = image.topic_by_id(topic_id)?;
+        let later = object
+            .fields()
+            .configs
+            .iter()
+            .find(|it| &*it.name == key)
+            .map(|it| &it.value);
+        (later != topic.configs.get(key)).then(|| match later {
+            Some(value) => format!("topic {name} {key}={value}"),
+            None => format!("topic {name} {key} unset"),
+        })
+    };
+    [
+        "retention.ms",
+        "retention.bytes",
+        "cleanup.policy",
+        "min.compaction.lag.ms",
+        "delete.retention.ms",
+    ]
+    .into_iter()
+    .filter_map(describe)
+    .collect()
 }
