@@ -99,6 +99,11 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
         );
     }
     found.store_error.iter().for_each(|why| warn(why));
+    for config in &found.later_configs {
+        warn(&format!(
+            "later objects were uploaded with {config}, so retention and compaction will wait; see docs/operations.md#later-metadata"
+        ));
+    }
     for objects in &found.skipped_objects {
         warn(&format!("{objects}; they are left out"));
     }

@@ -480,7 +480,8 @@ def test_a_recovery_reports_the_retention_of_later_objects(binary, tmp_path):
         node.stop()
         shutil.rmtree(node.data)
         (tmp_path / "backup").rename(node.data)
-        recover(node)
+        for _ in range(2):
+            recover(node)
         assert "topic t retention.ms=-1" in (node.data / "__cluster_metadata-0" / "metadata-rolled-back").read_text()
         assert values(node.start(), 1) == ["0"] and "suspended retention" in health(node)
     finally:

@@ -93,9 +93,7 @@ impl Check {
             {
                 self.on_later(UNKNOWN, None);
             }
-            if !self.findings.is_empty() {
-                add_to_report(&self.data, self.findings.clone()).await?;
-            }
+            add_to_report(&self.data, self.findings.clone()).await?;
             if compared != known {
                 // On a full disk the next start compares again.
                 let _ = replace(
@@ -221,28 +219,35 @@ fn line(folder: &str, configs: &str, objects: &str) -> String {
     format!("folder={folder:?} configs={configs:?} objects={objects:?}\n")
 }
 
-async fn add_to_report(data: &Path, mut lines: BTreeSet<String>) -> io::Result<()> {
-    let report = data.join(LATER_METADATA);
-    let earlier = disk::read_file(&report).await.unwrap_or_default();
-    lines.extend(
-        String::from_utf8_lossy(&earlier)
-            .split_inclusive('\n')
-            .map(String::from),
-    );
-    replace(&report, String::from_iter(lines).as_bytes()).await?;
-    replace(&data.join(FOLDER).join(REPORTED), &[]).await
+/// Returns the lines of the report in a metadata directory.
+pub(super) async fn read_report(directory: &Path) -> BTreeSet<String> {
+    let bytes = disk::read_file(&report_in(directory))
+        .await
+        .unwrap_or_default();
+    String::from_utf8_lossy(&bytes)
+        .split_inclusive('\n')
+        .map(String::from)
+        .collect()
 }
 
-/// Reports the configs that a recovery has found in later objects.
-pub(super) async fn report_configs(data: &Path, configs: &BTreeSet<String>) -> io::Result<()> {
-    if configs.is_empty() {
+/// Returns the line for a config that a recovery has found in a later object.
+pub(super) fn config_line(config: &str) -> String {
+    line(UNKNOWN, config, "")
+}
+
+/// Writes no report for no lines.
+pub(super) async fn add_to_report(data: &Path, mut lines: BTreeSet<String>) -> io::Result<()> {
+    if lines.is_empty() {
         return Ok(());
     }
-    add_to_report(
-        data,
-        configs.iter().map(|it| line(UNKNOWN, it, "")).collect(),
-    )
-    .await
+    let directory = data.join(FOLDER);
+    lines.extend(read_report(&directory).await);
+    replace(&report_in(&directory), String::from_iter(lines).as_bytes()).await?;
+    replace(&directory.join(REPORTED), &[]).await
+}
+
+fn report_in(directory: &Path) -> PathBuf {
+    directory.join(Path::new(LATER_METADATA).file_name().unwrap_or_default())
 }
 
 /// Returns the `former.*` directories, relative to the data directory.
@@ -257,10 +262,9 @@ pub(super) async fn directories(data: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// Returns what this cluster has compared, and what earlier ones have compared and no longer reported.
 async fn compared(data: &Path, formers: &[PathBuf]) -> io::Result<BTreeSet<String>> {
-    let report = Path::new(LATER_METADATA).file_name().unwrap_or_default();
     let mut directories = vec![data.join(FOLDER)];
     for former in formers.iter().map(|path| data.join(path)) {
-        if matches!(disk::exists(&former.join(report)).await, Ok(false)) {
+        if matches!(disk::exists(&report_in(&former)).await, Ok(false)) {
             directories.push(former);
         }
     }

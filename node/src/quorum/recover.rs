@@ -84,6 +84,8 @@ pub struct Recovered {
     pub topics: Vec<String>,
     /// The objects of tiered topics that are newer than the metadata, and were added to it.
     pub later_objects: usize,
+    /// Describes the retention and cleanup configs that later objects were uploaded with, where the metadata has others.
+    pub later_configs: BTreeSet<String>,
     /// The offsets between those objects that no object has, each with its `TOPIC-PARTITION`. They have expired, or are lost.
     pub gaps: Vec<(String, Range<i64>)>,
     /// Describes the objects that [`Recovery::skips_unknown_objects`] leaves out.
@@ -127,7 +129,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         || own.is_behind(&Bookmark::read(from).await)
             && claim::check_owner(from, me.0).await.is_ok();
     let (mut new_markers, needs_store) = (None, has_tiered_topic(&image));
-    let mut later_configs = BTreeSet::new();
+    let mut report = BTreeSet::new();
     let (id, records) = if let RecoveryKind::Join(id) = options.kind {
         check_joiner(settings, &saved, id).await?;
         if !options.skips_unknown_objects
@@ -163,7 +165,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             let (taken, late) = taken.map_err(store_error)?;
             inventory = Some(taken);
             image.begin_recovery();
-            let contested = adopt_later_objects(&mut image, store, &mut found, &mut later_configs)
+            let contested = adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;
             let others = objects_of_other_cluster(data, &image).await;
@@ -186,6 +188,13 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         let (id, keeps_id) = (
             Uuid(entropy::bytes16()),
             options.kind == RecoveryKind::LostQuorum,
+        );
+        report = super::former::read_report(&source).await;
+        report.extend(
+            found
+                .later_configs
+                .iter()
+                .map(|it| super::former::config_line(it)),
         );
         let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
@@ -240,7 +249,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             .await?;
     }
     found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
-    super::former::report_configs(data, &later_configs).await?;
+    super::former::add_to_report(data, report).await?;
     keep_bookmarks(data, found.set_aside.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)

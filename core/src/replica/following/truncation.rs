@@ -113,15 +113,28 @@ fn check_cleanup(
 ) -> Result<(), Fault> {
     let is_due = partition.epoch_check.may_have_forked
         && part.error_code == ErrorCode::None.code()
-        && part.log_start >= 0
-        && turn.later_metadata_nodes().next().is_some();
+        && part.log_start >= 0;
     let Some(log) = partition.log().filter(|_| is_due) else {
         return Ok(());
     };
     let uploaded =
         (turn.image.remote_log(part.topic_id, part.partition)).map_or(0, |remote| remote.end());
     let was_compacted = partition.settings.compaction.is_none() && log.compacted() > log.start();
-    if was_compacted || log.start().max(uploaded) != part.log_start.max(uploaded) {
+    let has_other_start = log.start().max(uploaded) != part.log_start.max(uploaded);
+    // A follower that was down has only missed the leader's retention.
+    let has_expired = log.start() < part.log_start
+        && partition.settings.retention_ms.is_some_and(|ms| {
+            let mut deleted = log
+                .segments
+                .iter()
+                .take_while(|it| it.base < part.log_start);
+            deleted.all(|it| it.max_timestamp < turn.now.wall.0.saturating_sub(ms))
+        });
+    let must_keep = match turn.later_metadata_nodes().next() {
+        Some(_) => has_other_start || was_compacted,
+        None => has_other_start && !has_expired,
+    };
+    if must_keep {
         return Err(Fault::Overruled {
             leader_end: part.high_watermark,
             end: log.end(),

@@ -195,7 +195,6 @@ pub(super) async fn adopt_later_objects(
     image: &mut Image,
     store: &Store,
     found: &mut Recovered,
-    later_configs: &mut BTreeSet<String>,
 ) -> io::Result<Option<Contested>> {
     let markers = store
         .list(&marker_directory(image.cluster_id.unwrap_or_default()))
@@ -231,7 +230,9 @@ pub(super) async fn adopt_later_objects(
                 let index = read_index(store, &entry).await;
                 let index = index.map_err(|error| io::Error::other(error.message))?;
                 if index.fields().end_offset > log.end() {
-                    later_configs.extend(differing_cleanup(image, topic, &index));
+                    found
+                        .later_configs
+                        .extend(differing_cleanup(image, topic, &index));
                 }
                 objects.push((name.base, index.segment(name.upload)));
             }
