@@ -505,3 +505,42 @@ def test_records_that_only_the_left_out_history_has_deleted_survive_a_recovery(c
     for number, partition in metadata(cluster, "t").topics["t"].partitions.items():
         overruled = [node for node in cluster.nodes.values() if any(node.data.glob(f"t-{number}.*-overruled"))]
         assert overruled == (others if partition.leader == intact.number else [intact])
+
+
+def test_a_recovered_partition_waits_for_all_replicas_although_unclean_elections_are_enabled(cluster):
+    first, second, last = cluster.nodes.values()
+    create(cluster, "t", 1, 3, unclean_leader_election_enable="true")
+    produce(cluster, "t", ["one"])
+    cluster.kill()
+    join_id = recover(first)["join_id"]
+    for node in second, last:
+        recover(node, "--join", join_id)
+    elect = [first.binary, "topics", "elect", "t", "--unclean", "--dry-run", "-b", first.start().address]
+    eventually("its log is reported", lambda: b"broker 1 " in subprocess.run(elect, capture_output=True, check=False).stdout)
+    assert metadata(first, "t").topics["t"].partitions[0].leader == -1
+    second.start()
+    last.start()
+    assert values(cluster, 1) == ["one"]
+
+
+@pytest.mark.parametrize("partition", [0, 1])
+def test_a_restored_topic_keeps_a_backfill_with_old_timestamps(binary, tmp_path, partition):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+
+    def run(*words):
+        return subprocess.check_output([binary, *words, "-b", node.address], text=True)
+
+    try:
+        create(node.start(), "t", 2, remote_storage_enable="true", local_retention_ms=1, retention_ms=7_654_321)
+        produce(node, "t", ["recent"])
+        eventually("it is uploaded", lambda: any(tmp_path.glob("store/*/t.*/*/*.segment")))
+        run("configs", "set", "topic", "t", "retention.ms=-1")
+        produce(node, "t", ["old"], partition, timestamps=[1_000])
+        eventually("it is uploaded", lambda: len(list(tmp_path.glob("store/*/t.*/*/*.segment"))) == 2)
+        node.stop()
+        shutil.rmtree(node.data)
+        run("topics", "restore", "t", "--server-config", node.start().command()[3])
+        assert ["retention.ms", "topic", "-1"] in map(str.split, run("topics", "describe", "t").splitlines())
+    finally:
+        node.close()

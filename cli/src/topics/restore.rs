@@ -1,6 +1,6 @@
 //! `highwater topics restore`: finds a topic's objects in the store, and creates a topic whose remote logs list them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use clap::Args;
@@ -58,7 +58,7 @@ pub(super) async fn restore(
 ) -> Result<(), Failure> {
     let store = open_store(&command)?;
     let source = find_directory(&store, &command).await?;
-    let (mut logs, mut ends, mut newest) = (Vec::new(), BTreeMap::new(), None);
+    let (mut logs, mut ends, mut last_objects) = (Vec::new(), BTreeMap::new(), Vec::new());
     for directory in list(&store, &source).await? {
         let Some(partition) = directory
             .key
@@ -68,7 +68,7 @@ pub(super) async fn restore(
         else {
             continue;
         };
-        let objects = read_objects(&store, &directory.key, &mut newest).await?;
+        let objects = read_objects(&store, &directory.key, &mut last_objects).await?;
         let (first, count) = (objects.iter().map(|(base, _)| *base).min(), objects.len());
         if let Some((base_offset, segments)) = chain(objects) {
             if first < Some(base_offset) {
@@ -94,7 +94,11 @@ pub(super) async fn restore(
             });
         }
     }
-    let (_, newest) = newest.ok_or_else(|| failure(format!("{source} has no segments")))?;
+    // The partition count only grows.
+    last_objects.sort_by_key(|(timestamp, index)| (index.partition_count, *timestamp));
+    let (_, newest) = last_objects
+        .last()
+        .ok_or_else(|| failure(format!("{source} has no segments")))?;
     for partition in (0..newest.partition_count).filter(|number| !ends.contains_key(number)) {
         warn(&format!(
             "partition {partition} has no objects: it starts empty, at offset 0"
@@ -115,7 +119,20 @@ pub(super) async fn restore(
             .iter()
             .map(|config| (config.name.to_string(), config.value.to_string())),
     );
+    for (key, value) in safe_configs(&last_objects) {
+        if command.config.iter().all(|(name, _)| name != key) {
+            warn(&format!(
+                "the partitions' last objects differ in their retention or cleanup policy, so the topic gets {key}={value}"
+            ));
+        }
+        configs.insert(key.to_owned(), value.to_owned());
+    }
     configs.extend(command.config.iter().cloned());
+    if !configs.contains_key("retention.ms") {
+        warn(
+            "the topic has no retention.ms, so this cluster's default applies at once: to keep all records, restore it with --config retention.ms=-1",
+        );
+    }
     let topic = CreatableTopic {
         name: name.as_str().into(),
         num_partitions: newest.partition_count,
@@ -169,6 +186,28 @@ pub(super) async fn restore(
         newest.partition_count
     );
     out.say(&text, &json!({"topic": name, "source": source, "partitions": newest.partition_count, "end_offsets": ends}))
+}
+
+/// Returns configs that delete nothing, where the partitions' last objects disagree. Producers choose the timestamps, so those do not show
+/// which object is the latest.
+fn safe_configs(last_objects: &[(i64, RemoteSegmentIndex)]) -> Vec<(&'static str, &'static str)> {
+    let differs = |key: &str| {
+        let values = last_objects.iter().map(|(_, index)| {
+            index
+                .configs
+                .iter()
+                .find(|it| &*it.name == key)
+                .map(|it| &it.value)
+        });
+        BTreeSet::from_iter(values).len() > 1
+    };
+    let mut configs = vec![
+        ("cleanup.policy", "delete"),
+        ("retention.ms", "-1"),
+        ("retention.bytes", "-1"),
+    ];
+    configs.retain(|(key, _)| differs(key) || differs("cleanup.policy"));
+    configs
 }
 
 fn open_store(command: &Restore) -> Result<Store, Failure> {
@@ -231,11 +270,12 @@ async fn find_directory(store: &Store, command: &Restore) -> Result<String, Fail
     }
 }
 
-/// Returns the base offset and entry of each object in a partition's directory. Keeps the index with the newest records in `newest`.
+/// Returns the base offset and entry of each object in a partition's directory. Adds the last one's greatest timestamp and
+/// index to `last_objects`.
 async fn read_objects(
     store: &Store,
     directory: &str,
-    newest: &mut Option<((i32, i64), RemoteSegmentIndex)>,
+    last_objects: &mut Vec<(i64, RemoteSegmentIndex)>,
 ) -> Result<Vec<(i64, RemoteSegment)>, Failure> {
     let named = list(store, directory)
         .await?
@@ -252,18 +292,18 @@ async fn read_objects(
             .map(|index| (name, index))
     };
     let (mut indexes, mut objects) = (stream::iter(named).map(read).buffered(PARALLEL), Vec::new());
+    let mut last = None;
     while let Some((name, index)) = indexes
         .try_next()
         .await
         .map_err(|error| failure(error.message))?
     {
         let segment = index.segment(name.upload);
-        // The partition count only grows.
-        let age = (index.fields().partition_count, segment.max_timestamp);
-        if newest.as_ref().is_none_or(|(newest, _)| *newest <= age) {
-            *newest = Some((age, index.fields().clone()));
+        if last.as_ref().is_none_or(|(last, _)| *last < name) {
+            last = Some((name, (segment.max_timestamp, index.fields().clone())));
         }
         objects.push((name.base, segment));
     }
+    last_objects.extend(last.map(|(_, object)| object));
     Ok(objects)
 }

@@ -197,12 +197,14 @@ impl Controller {
     ///
     /// - After `highwater recover`, a partition gets a leader once all its replicas have reported, unless every complete one has lost its
     ///   directory or was rolled back.
-    /// - With `unclean.leader.election.enable`, it gets one once all live replicas have.
+    /// - With `unclean.leader.election.enable`, it gets one once all live replicas have. That config may be outdated, so it does not
+    ///   apply to a recovery's election, or while a node reports later metadata.
     pub(super) fn elect_compared(&self, turn: &mut Turn<'_>, broker: BrokerId) -> Vec<Record> {
         let (image, config) = (self.planned(turn.image), turn.config);
         if image.metadata_version() < RECOVERY_METADATA_VERSION {
             return Vec::new();
         }
+        let has_later_metadata = turn.later_metadata_nodes().next().is_some();
         let elect = |&key: &Key| {
             let (name, topic) = image.topic_by_id(key.0)?;
             let partition = image.partition(key.0, key.1)?;
@@ -210,11 +212,13 @@ impl Controller {
                 let candidates = self.candidates(image, key, partition);
                 can_recover(known, partition.unclean_epoch, &candidates)
             });
-            let is_enabled = image
-                .dynamic(config.broker, &topic.configs, ENABLE)
-                .map_or(config.unclean_leader_election, |value| {
-                    value.eq_ignore_ascii_case("true")
-                });
+            let is_enabled = !has_later_metadata
+                && image.recovering(key).is_none()
+                && image
+                    .dynamic(config.broker, &topic.configs, ENABLE)
+                    .map_or(config.unclean_leader_election, |value| {
+                        value.eq_ignore_ascii_case("true")
+                    });
             let needs_no_loss = image
                 .unverified_member(key)
                 .is_some_and(|id| image.is_alive(id));
