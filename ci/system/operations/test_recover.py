@@ -11,7 +11,7 @@ from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from support.roles import Roles
 from system.clients.librdkafka import cluster as metadata
-from system.clients.librdkafka import commit, consume, consumer, create, produce, watermarks
+from system.clients.librdkafka import commit, consume, consumer, create, produce, producer, watermarks
 
 
 def recover(node, *words, code=0):
@@ -494,8 +494,7 @@ def test_records_that_only_the_left_out_history_has_deleted_survive_a_recovery(c
     for partition in range(3):
         produce(cluster, "t", ["first", "second"], partition)
     intact.stop()
-    create(others[0], "later")
-    subprocess.check_call([intact.binary, "topics", "delete-records", "t", "--before", "1", "-b", others[0].address])
+    subprocess.check_call([intact.binary, "topics", "delete-records", "t", "--before", "1", "--timeout", "60", "-b", others[0].address])
     cluster.kill()
     join_id = recover(intact)["join_id"]
     for node in others:
@@ -544,3 +543,37 @@ def test_a_restored_topic_keeps_a_backfill_with_old_timestamps(binary, tmp_path,
         assert ["retention.ms", "topic", "-1"] in map(str.split, run("topics", "describe", "t").splitlines())
     finally:
         node.close()
+
+
+def test_a_backup_and_a_promotion_notice_a_transaction_whose_marker_was_not_restored(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node, mirror = Node(binary, tmp_path / "node", steady_port(), settings=settings), Node(binary, tmp_path / "mirror", steady_port())
+
+    def run(target, *words):
+        return subprocess.run([binary, *words, "-b", target.address], capture_output=True, text=True, timeout=60, check=False)
+
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1, segment_bytes=1 << 20)
+        writer = producer(node, transactional_id="app")
+        writer.init_transactions(30)
+        writer.begin_transaction()
+        for _ in range(2):
+            writer.produce("t", "x" * 600_000)
+        writer.commit_transaction(30)
+        eventually("the first record is uploaded", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
+        node.stop()
+        shutil.rmtree(node.data)
+        for later in sorted(tmp_path.glob("store/*/t.*/0/*.segment"))[1:]:
+            later.unlink()
+        run(node.start(), "topics", "restore", "t", "--server-config", node.command()[3]).check_returncode()
+        assert "offset 0 of t-0 has no marker" in run(node, "backup", "create", tmp_path / "backup").stderr
+        with subprocess.Popen([binary, "mirror", "run", "--source", node.address, "-b", mirror.start().address]) as copier:
+            try:
+                eventually("it is copied", lambda: any(it.stat().st_size for it in mirror.data.glob("t-0/*.log")))
+            finally:
+                copier.kill()
+        refusal = run(mirror, "mirror", "promote", "--topics", "t", "--source", node.address)
+        assert refusal.returncode == 1 and "has no marker" in refusal.stderr
+    finally:
+        node.close()
+        mirror.close()

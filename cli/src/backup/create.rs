@@ -149,14 +149,11 @@ impl Run {
     async fn reach_cut(&mut self, command: &Create) -> Result<(), Failure> {
         let (topics, groups) = (command.selection.topics(), command.selection.groups());
         for _ in 0..MAX_CUTS {
-            let starts = mirror_retry!(self.cluster.retry_timeout(), {
+            let (starts, stable) = mirror_retry!(self.cluster.retry_timeout(), {
                 self.cluster.refresh().await?;
-                self.cluster
-                    .offsets(
-                        &self.cluster.places(&self.cluster.selected(&topics)),
-                        Edge::Start,
-                    )
-                    .await
+                let places = self.cluster.places(&self.cluster.selected(&topics));
+                let starts = self.cluster.offsets(&places, Edge::Start).await?;
+                Ok((starts, self.cluster.offsets(&places, Edge::Stable).await?))
             })?;
             let cut = self
                 .cluster
@@ -184,10 +181,28 @@ impl Run {
                             .insert(group.to_string(), (*offset, metadata.to_string()));
                     }
                 }
+                self.warn_of_lost_markers(&cut, &stable);
                 return self.flush().await;
             }
         }
         Err(Failure::Said("records keep being compacted or deleted before they are copied: raise min.compaction.lag.ms or repartition.purge.interval.ms".to_owned()))
+    }
+
+    /// A transaction below the `stable` offsets from before the cut has its marker in the cut, unless the cluster has lost it.
+    fn warn_of_lost_markers(&mut self, cut: &Cut, stable: &Offsets) {
+        for (place, end) in stable
+            .iter()
+            .filter(|(place, _)| cut.ends.contains_key(place))
+        {
+            let log = self.log(place);
+            let first = log
+                .open
+                .values()
+                .copied()
+                .filter(|first| (log.start..*end).contains(first))
+                .min();
+            self.manifest.warnings.extend(first.map(|first| format!("the transaction at offset {first} of {place} has no marker, so a restore aborts it even if it was committed")));
+        }
     }
 
     /// Gives the manifest the cut's topics. It keeps the extents of those that it has.

@@ -130,7 +130,7 @@ pub(super) async fn restore(
     configs.extend(command.config.iter().cloned());
     if !configs.contains_key("retention.ms") {
         warn(
-            "the topic has no retention.ms, so this cluster's default applies at once: to keep all records, restore it with --config retention.ms=-1",
+            "the topic has no retention.ms, so this cluster's default applies at once: to keep all records, restore it with --config retention.ms=-1 --config retention.bytes=-1",
         );
     }
     let topic = CreatableTopic {

@@ -238,6 +238,16 @@ impl Mirror {
                 Some(_) => {}
             }
         }
+        // A log that was restored from objects can serve a transaction as committed although it has lost the marker.
+        for (place, copy) in &positions {
+            let kept = copy
+                .open
+                .values()
+                .filter(|first| Some(**first) >= copy.start);
+            missing.extend(kept.min().map(|first| {
+                format!("the mirror {place} has no marker for the transaction at offset {first}")
+            }));
+        }
         for error in self
             .source
             .check_positions(&mut Vec::from_iter(positions))

@@ -210,7 +210,8 @@ impl Controller {
             let partition = image.partition(key.0, key.1)?;
             let is_recovered = image.recovering(key).is_some_and(|known| {
                 let candidates = self.candidates(image, key, partition);
-                can_recover(known, partition.unclean_epoch, &candidates)
+                !known.complete.is_empty()
+                    && can_recover(known, partition.unclean_epoch, &candidates)
             });
             let is_enabled = !has_later_metadata
                 && image.recovering(key).is_none()

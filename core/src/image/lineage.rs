@@ -87,10 +87,12 @@ impl ElectedEnd {
 
 impl Lineage {
     pub(super) fn on_directory_lost(&mut self, broker: BrokerId) {
-        self.recovering.retain(|_, Recovering { complete, .. }| {
-            complete.retain(|id| *id != broker);
-            !complete.is_empty()
-        });
+        self.recovering
+            .retain(|_, Recovering { complete, former }| {
+                complete.retain(|id| *id != broker);
+                // From feature level 4 on the entry stays, because it also prevents an automatic unclean election.
+                !complete.is_empty() || former.is_some()
+            });
     }
 
     pub(super) fn on_applied(&mut self, id: ProposalId) {
@@ -188,7 +190,7 @@ impl Image {
         })
     }
 
-    /// Returns a partition that awaits its first leader after a recovery, if a replica that was complete still has its directory.
+    /// Returns a partition that awaits its first leader after a recovery, if it had a complete replica.
     pub(crate) fn recovering(&self, partition: (Uuid, i32)) -> Option<&Recovering> {
         self.lineage.recovering.get(&partition)
     }
