@@ -452,6 +452,8 @@ def test_a_corrected_recovery_has_the_records_that_the_first_attempt_uploaded(bi
         shutil.copytree(node.data, tmp_path / "backup")
         node.start().stop()
         recover(node, "--from", tmp_path / "backup", "--new-cluster")
+        # This takes the leader epoch beyond the clock, from which the last recovery starts.
+        recover(node, "--new-cluster")
         node.start()
         for offset in range(3):
             produce(node, "t", [str(offset)])

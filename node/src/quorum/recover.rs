@@ -155,7 +155,10 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             }
             found => found?,
         };
-        let mut inventory = None;
+        let (present, _) = journal::read_intact(&data.join(FOLDER))
+            .await
+            .unwrap_or_default();
+        let (present, mut inventory) = (present.latest_image(), None);
         if let Some(store) = store
             .as_ref()
             .filter(|_| options.kind == RecoveryKind::LostQuorum)
@@ -168,7 +171,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             let contested = adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;
-            let others = objects_of_other_cluster(data, &image).await;
+            let others = objects_of_other_cluster(&present, &image);
             let checked = left_out(store, &image, contested, &late).await.and_then(|mut objects| {
                 objects.extend(others);
                 if objects.is_empty() || options.skips_unknown_objects {
@@ -198,6 +201,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         );
         let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
+        skip_epochs_of(&present, &mut image);
         if keeps_id {
             image.succeed(&former);
         }
@@ -253,6 +257,17 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
     keep_bookmarks(data, found.set_aside.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)
+}
+
+/// A recovery takes its leader epochs from the clock, but an earlier attempt may have had more elections than seconds have passed.
+fn skip_epochs_of(present: &Image, recovered: &mut Image) {
+    for topic in recovered.topics.values_mut().map(std::sync::Arc::make_mut) {
+        for (number, partition) in (0..).zip(&mut topic.partitions) {
+            if let Some(used) = present.partition(topic.id, number) {
+                partition.leader_epoch = partition.leader_epoch.max(used.leader_epoch);
+            }
+        }
+    }
 }
 
 /// A recovered cluster deletes the former one's bookmarks, but a corrected recovery needs them again.

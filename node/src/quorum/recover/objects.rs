@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
 
 use highwater_core::metadata::Image;
 use highwater_core::remote::{
@@ -13,7 +12,6 @@ use highwater_core::wire::Uuid;
 use super::{Recovered, refuse};
 use crate::config::settings::Settings;
 use crate::io::store::Store;
-use crate::quorum::journal::{self, FOLDER};
 use crate::tiering::read_index;
 
 /// How an operator recovers without the object store.
@@ -93,12 +91,7 @@ pub(super) async fn left_out(
 
 /// Describes the objects of the node's present cluster, if that has another id than `image`. A recovery with `--new-cluster` leaves no
 /// successor marker, but may have uploaded the only copy of earlier records.
-pub(super) async fn objects_of_other_cluster(data: &Path, image: &Image) -> Option<String> {
-    let own = journal::read_intact(&data.join(FOLDER))
-        .await
-        .ok()?
-        .0
-        .latest_image();
+pub(super) fn objects_of_other_cluster(own: &Image, image: &Image) -> Option<String> {
     let id = own.cluster_id?;
     (own.public_cluster_id() != image.public_cluster_id() && own.has_own_objects())
         .then(|| format!("this node's present cluster has objects in {id}/, which can have the only copy of earlier records too"))
