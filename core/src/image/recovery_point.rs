@@ -74,6 +74,14 @@ impl Image {
         self.lineage.recovery_point.is_some()
     }
 
+    /// Returns the cluster that a recovery has made a new cluster of, until that first runs. Unstable.
+    #[doc(hidden)]
+    pub fn source_of_new_cluster(&self) -> Option<Uuid> {
+        let source = self.lineage.recovery_point.as_ref()?.cluster_id;
+        (self.lineage.latest.is_none() && self.predecessors().all(|id| id != source))
+            .then_some(source)
+    }
+
     /// Returns true if neither this cluster nor one that it was recovered from has passed a [bookmark](Self::bookmark). Unstable.
     #[doc(hidden)]
     pub fn has_never_passed(&self, bookmark: &str) -> bool {

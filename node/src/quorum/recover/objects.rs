@@ -85,6 +85,7 @@ pub(super) async fn left_out(
     Ok(contested
         .into_iter()
         .chain(late)
+        .chain(objects_of_source(store, image).await?)
         .chain(unknown_objects(store, image).await?)
         .collect())
 }
@@ -95,6 +96,18 @@ pub(super) fn objects_of_other_cluster(own: &Image, image: &Image) -> Option<Str
     let id = own.cluster_id?;
     (own.public_cluster_id() != image.public_cluster_id() && own.has_own_objects())
         .then(|| format!("this node's present cluster has objects in {id}/, which can have the only copy of earlier records too"))
+}
+
+/// Describes the objects that `--new-cluster` has not looked at. A recovery that follows it at once is probably meant to correct it.
+async fn objects_of_source(store: &Store, image: &Image) -> io::Result<Option<String>> {
+    let Some(id) = image.source_of_new_cluster() else {
+        return Ok(None);
+    };
+    let entries = store.list(&format!("{id}/")).await.map_err(store_error)?;
+    let has_objects = entries
+        .iter()
+        .any(|entry| TopicDirectory::parse(&entry.key).is_some());
+    Ok(has_objects.then(|| format!("this metadata is the result of --new-cluster, so it lacks any later objects in {id}/ (to undo that, name its former.* directory with --from)")))
 }
 
 /// Refuses if an earlier recovery has continued this cluster, and has uploaded records that this one would leave out.
