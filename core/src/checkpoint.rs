@@ -7,7 +7,8 @@ use bytes::Bytes;
 
 use crate::ids::{Offset, SegmentId};
 use crate::log::{
-    Aborted, Epochs, IndexEntry, Log, Marked, Producers, Segment, Segments, Sequenced, Transactions,
+    Aborted, Epochs, IndexEntry, Log, Marked, Outcomes, Producers, Segment, Segments, Sequenced,
+    Transactions,
 };
 use crate::mutant;
 use crate::read_plan::IndexPiece;
@@ -84,6 +85,11 @@ impl Checkpoint {
         this
     }
 
+    pub(crate) fn with_outcomes(mut self, outcomes: Outcomes) -> Self {
+        self.transactions = self.transactions.with_outcomes(outcomes);
+        self
+    }
+
     /// Lowers the recovery point to the last batch boundary that the sparse index knows at or below `cut`. If there have been
     /// transactions, all is to be read again: which were open there is not known any more.
     pub(crate) fn cut(mut self, cut: Offset) -> Self {
@@ -157,6 +163,7 @@ impl Checkpoint {
             open: self.transactions.open().map(open_out).collect(),
             aborted: self.transactions.all_aborted().map(aborted_out).collect(),
             indexed: self.transactions.all_indexed().map(indexed_out).collect(),
+            outcomes: self.transactions.outcomes().rows().collect(),
             ..LogCheckpoint::default()
         };
         let mut w = Writer::new();
@@ -208,7 +215,8 @@ impl Checkpoint {
             recovery_point: record.recovery_point,
             epochs,
             producers: producers.restored(record.forgetful),
-            transactions: Transactions::restore(record.transactional, open, aborted, indexed),
+            transactions: Transactions::restore(record.transactional, open, aborted, indexed)
+                .with_outcomes(Outcomes::from_rows(&record.outcomes)),
             segments: record.segments.iter().map(segment_in).collect(),
             compacted: record.compacted_to.max(record.start_offset),
         })

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use crate::config::{FlushPolicy, NodeConfig};
 use crate::coordinator::{Coordinators, Transaction, Transactions};
 use crate::event::QuarantinedLog;
+use crate::ids::Epoch;
 use crate::image::{Image, PartitionImage, Topic, usable_brokers};
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replica::{Partition, Replicas, Settings, State, Tiering};
@@ -290,8 +291,9 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
         ..
     } = log;
     // A stray replica may have rejoined the ISR after an election that has not recorded its end.
-    let is_overruled = *epoch < image.partition(*topic_id, *partition)?.unclean_epoch
-        && (name.ends_with("-overruled") || name.ends_with("-damaged"));
+    let placed = image.partition(*topic_id, *partition)?;
+    let is_overruled = name.ends_with("-overruled") && *epoch < placed.unclean_epoch
+        || name.ends_with("-damaged") && is_damage_accepted(placed, *epoch);
     // The election has accepted only the loss of what its winner lacked.
     let elected = image.elected_end((*topic_id, *partition));
     let (offset, epoch) = match is_overruled {
@@ -307,11 +309,17 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
     ))
 }
 
+/// Returns true if an unclean election has followed a damaged log's last `epoch`. In a recovered cluster that can be the recovery's own
+/// election, by which no operator has accepted the loss of that log.
+fn is_damage_accepted(partition: &PartitionImage, epoch: Epoch) -> bool {
+    epoch < partition.unclean_epoch && !partition.was_recovered_since(0)
+}
+
 /// Returns the entry for a damaged directory's last committed offset, unless an unclean election may have discarded it.
 fn missing_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
     let (name, topic_id, partition) = (&log.name, log.topic_id, log.partition);
     let offset = log.missing_end? - 1;
-    (log.epoch.max(0) >= image.partition(topic_id, partition)?.unclean_epoch)
+    (!is_damage_accepted(image.partition(topic_id, partition)?, log.epoch.max(0)))
         .then(|| format!("{name}:{topic_id}:{partition}:{offset}:-1:l"))
 }
 

@@ -71,6 +71,8 @@ impl Recovered {
             Checkpoint::decode(checkpoint).filter(|checkpoint| checkpoint.segments.is_empty())?;
         Some(Self {
             producers: checkpoint.producers,
+            transactions: Transactions::default()
+                .with_outcomes(checkpoint.transactions.outcomes().clone()),
             ..Self::beginning_at(checkpoint.start)
         })
     }

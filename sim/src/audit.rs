@@ -5,6 +5,7 @@ mod cleanup;
 mod commits;
 mod duties;
 mod logs;
+mod markers;
 mod objects;
 mod rights;
 mod votes;
@@ -130,6 +131,7 @@ impl Audit {
                 self.logs.on_effect(me, node, effect);
                 self.bookmarks.on_effect(me, effect)?;
                 cleanup::on_effect(node, effect)?;
+                markers::on_effect(node, effect)?;
                 self.objects.on_effect(node, effect)?;
                 self.rights.on_effect(me, node, effect)?;
                 self.commits.on_effect(me, node, effect)

@@ -11,7 +11,7 @@ from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from support.roles import Roles
 from system.clients.librdkafka import cluster as metadata
-from system.clients.librdkafka import commit, consume, consumer, create, produce, producer, watermarks
+from system.clients.librdkafka import commit, consume, consumer, create, produce, watermarks
 
 
 def recover(node, *words, code=0):
@@ -19,6 +19,22 @@ def recover(node, *words, code=0):
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == code, done.stdout + done.stderr
     return done.stderr if code else json.loads(done.stdout)
+
+
+def recover_all(cluster, first, *words):
+    cluster.kill()
+    join_id = recover(first, *words)["join_id"]
+    for node in cluster.nodes.values():
+        if node is not first:
+            recover(node, "--join", join_id)
+    cluster.start()
+
+
+def await_isr(cluster):
+    def is_complete(node):
+        return {len(it.isrs) for it in metadata(node, "t").topics["t"].partitions.values()} == {3}
+
+    eventually("the ISRs are complete", lambda: all(map(is_complete, cluster.nodes.values())))
 
 
 def accept_later_metadata(node):
@@ -490,19 +506,20 @@ def test_a_recovery_reports_the_retention_of_later_objects(binary, tmp_path):
         node.close()
 
 
-def test_records_that_only_the_left_out_history_has_deleted_survive_a_recovery(cluster):
+@pytest.mark.parametrize("is_corrected", [False, True])
+def test_records_that_only_the_left_out_history_has_deleted_survive_a_recovery(cluster, is_corrected):
     intact, *others = cluster.nodes.values()
     create(cluster, "t", 3, 3)
+    if is_corrected:
+        await_isr(cluster)
+        recover_all(cluster, intact)
+        await_isr(cluster)
     for partition in range(3):
         produce(cluster, "t", ["first", "second"], partition)
     intact.stop()
     subprocess.check_call([intact.binary, "topics", "delete-records", "t", "--before", "1", "--timeout", "60", "-b", others[0].address])
-    cluster.kill()
-    join_id = recover(intact)["join_id"]
-    for node in others:
-        recover(node, "--join", join_id)
-    cluster.start()
-    eventually("the ISRs are complete", lambda: all(len(it.isrs) == 3 for it in metadata(cluster, "t").topics["t"].partitions.values()))
+    recover_all(cluster, intact, *(["--from", next(intact.data.glob("*/former.*"))] if is_corrected else []))
+    await_isr(cluster)
     for number, partition in metadata(cluster, "t").topics["t"].partitions.items():
         overruled = [node for node in cluster.nodes.values() if any(node.data.glob(f"t-{number}.*-overruled"))]
         assert overruled == (others if partition.leader == intact.number else [intact])
@@ -547,35 +564,110 @@ def test_a_restored_topic_keeps_a_backfill_with_old_timestamps(binary, tmp_path,
         node.close()
 
 
-def test_a_backup_and_a_promotion_notice_a_transaction_whose_marker_was_not_restored(binary, tmp_path):
+def test_a_recovery_does_not_silently_continue_a_mistaken_new_cluster(binary, tmp_path):
     settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
-    node, mirror = Node(binary, tmp_path / "node", steady_port(), settings=settings), Node(binary, tmp_path / "mirror", steady_port())
-
-    def run(target, *words):
-        return subprocess.run([binary, *words, "-b", target.address], capture_output=True, text=True, timeout=60, check=False)
-
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
     try:
-        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1, segment_bytes=1 << 20)
-        writer = producer(node, transactional_id="app")
-        writer.init_transactions(30)
-        writer.begin_transaction()
-        for _ in range(2):
-            writer.produce("t", "x" * 600_000)
-        writer.commit_transaction(30)
-        eventually("the first record is uploaded", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        produce(node, "t", ["0"])
+        eventually("it is uploaded", lambda: any(tmp_path.glob("store/*/t.*/0/*.segment")))
         node.stop()
-        shutil.rmtree(node.data)
-        for later in sorted(tmp_path.glob("store/*/t.*/0/*.segment"))[1:]:
-            later.unlink()
-        run(node.start(), "topics", "restore", "t", "--server-config", node.command()[3]).check_returncode()
-        assert "offset 0 of t-0 has no marker" in run(node, "backup", "create", tmp_path / "backup").stderr
-        with subprocess.Popen([binary, "mirror", "run", "--source", node.address, "-b", mirror.start().address]) as copier:
-            try:
-                eventually("it is copied", lambda: any(it.stat().st_size for it in mirror.data.glob("t-0/*.log")))
-            finally:
-                copier.kill()
-        refusal = run(mirror, "mirror", "promote", "--topics", "t", "--source", node.address)
-        assert refusal.returncode == 1 and "has no marker" in refusal.stderr
+        recover(node, "--new-cluster")
+        assert "result of --new-cluster" in recover(node, code=1)
+        recover(node, "--from", next(node.data.glob("*/former.*")))
+        assert values(node.start(), 1) == ["0"]
     finally:
         node.close()
-        mirror.close()
+
+
+def test_a_recovery_goes_beyond_the_leader_epochs_of_an_attempt_that_it_does_not_know(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1})
+    try:
+        create(node.start(), "t")
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "backup")
+        for _ in range(2):
+            recover(node)
+        produce(node.start(), "t", ["first"])
+        node.stop()
+        shutil.rmtree(node.data / "__cluster_metadata-0")
+        recover(node, "--from", tmp_path / "backup")
+        produce(node.start(), "t", ["second"])
+        assert values(node, 2) == ["first", "second"]
+    finally:
+        node.close()
+
+
+@pytest.mark.parametrize("is_longer", [False, True])
+def test_a_recovery_keeps_the_log_that_outdated_configs_have_not_compacted(binary, tmp_path, is_longer):
+    cluster = Cluster(binary, tmp_path, log_cleaner_backoff_ms=100, log_retention_check_interval_ms=100).start()
+    *others, intact = cluster.nodes.values()
+
+    def configure(*configs):
+        subprocess.check_call([binary, "configs", "set", "topic", "t", *configs, "-b", others[0].address])
+
+    def has_first(node, directory="t-0"):
+        return any(b"first" in it.read_bytes() for it in node.data.glob(f"{directory}/*.log"))
+
+    try:
+        create(cluster, "t", 1, 3, segment_ms=1)
+        for value in ["first", "second", "third"]:
+            produce(cluster, "t", [value], keys=["k"])
+        intact.stop()
+        configure("cleanup.policy=compact", "min.cleanable.dirty.ratio=0")
+        eventually("it is compacted", lambda: not any((it.data / "t-0" / f"{0:020}.log").exists() for it in others))
+        if is_longer:
+            produce(others[0], "t", ["fourth"], keys=["k"])
+        recover_all(cluster, intact)
+        await_isr(cluster)
+        assert has_first(intact, "t-0.*-overruled") if is_longer else all(map(has_first, cluster.nodes.values()))
+    finally:
+        cluster.kill()
+
+
+def test_a_replica_of_another_attempt_is_quarantined_although_the_epochs_agree(cluster, tmp_path):
+    first, second, last = cluster.nodes.values()
+    create(cluster, "t", 1, 3)
+    produce(cluster, "t", ["shared"])
+    cluster.kill()
+    join_id = recover(first)["join_id"]
+    for node in second, last:
+        recover(node, "--join", join_id)
+    for node in cluster.nodes.values():
+        shutil.copytree(node.data, tmp_path / f"recovered-{node.number}")
+    cluster.start()
+    await_isr(cluster)
+    produce(cluster, "t", ["abandoned"])
+    for node in cluster.nodes.values():
+        node.stop()
+        node.data.rename(tmp_path / f"attempt-{node.number}")
+        (tmp_path / f"recovered-{node.number}").rename(node.data)
+    produce(cluster.start(), "t", ["current"])
+    await_isr(cluster)
+    last.stop()
+    shutil.rmtree(last.data)
+    shutil.copytree(tmp_path / f"attempt-{last.number}", last.data, ignore=shutil.ignore_patterns("__cluster_metadata-0", "highwater-bookmark.*"))
+    recover(last, "--join", join_id)
+    last.start()
+    eventually("it is quarantined", lambda: any(b"abandoned" in it.read_bytes() for it in last.data.glob("t-0.*-overruled/*.log")))
+
+
+def test_a_recovery_does_not_excuse_a_damaged_directory_with_later_records(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1})
+    try:
+        create(node.start(), "t")
+        produce(node, "t", ["first"])
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "backup")
+        produce(node.start(), "t", ["second"])
+        node.stop()
+        (node.data / "t-0").rename(tmp_path / "backup" / "t-0-damaged")
+        shutil.rmtree(node.data)
+        (tmp_path / "backup").rename(node.data)
+        recover(node)
+        assert values(node.start(), 1) == ["first"]
+        eventually("health fails", lambda: "unrecovered replicas" in health(node))
+        shutil.rmtree(node.data / "t-0-damaged")
+        eventually("health passes", lambda: not health(node))
+    finally:
+        node.close()

@@ -361,7 +361,7 @@ impl Broker {
             self.replicas
                 .table_mut()
                 .appender(log)
-                .abort_copied_transactions(turn);
+                .end_orphaned_transactions(turn);
         }
         self.coordinators
             .start(turn, self.replicas.table_mut(), log);

@@ -14,7 +14,7 @@ use super::elections::unclean_change;
 use crate::command::{RECOVERY_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION};
 use crate::error::{ErrorCode, Reject};
 use crate::ids::{BrokerId, Epoch, Offset};
-use crate::image::{ElectedEnd, FormerLog, Image, PartitionImage, Recovering};
+use crate::image::{ElectedEnd, FormerLog, Image, PartitionImage, Recovering, skip_epochs};
 use crate::mutant;
 use crate::names::folder;
 use crate::note::Notice;
@@ -42,6 +42,8 @@ pub(super) struct LogEnd {
     start: Offset,
     /// All of it is as durable as the flush policy demands. Is false below feature level 4.
     is_stored: bool,
+    /// It has been compacted, although its topic no longer is.
+    was_compacted: bool,
 }
 
 impl LogEnd {
@@ -91,6 +93,7 @@ impl Controller {
                 high_watermark: log.high_watermark,
                 start: log.start_offset,
                 is_stored: log.is_stored,
+                was_compacted: log.was_compacted,
             };
             ((log.topic_id, log.partition), end)
         };
@@ -137,7 +140,7 @@ impl Controller {
         if let Some(leader) = partition.leader {
             if partition.has_restarted_empty() {
                 let text = format!("broker {leader} keeps its log, and the earlier one stays lost");
-                return Ok((election(image, key, partition, (leader, None)), text));
+                return Ok((election(image, key, partition, leader, &[]), text));
             }
             // Another ISR member is about to take over, and nothing is lost then.
             let has_working_member = partition.isr.iter().any(|id| works(*id));
@@ -156,7 +159,7 @@ impl Controller {
         let leader = self.best(image, key, partition, &candidates);
         let leader = leader.ok_or_else(|| plain(ErrorCode::EligibleLeadersNotAvailable))?;
         let end = kept_end(image, key, leader, &candidates);
-        let records = election(image, key, partition, (leader, end));
+        let records = election(image, key, partition, leader, &candidates);
         Ok((records, describe((leader, end), partition, &candidates)))
     }
 
@@ -175,6 +178,7 @@ impl Controller {
             (
                 replaced == Some(id) && !is_blind,
                 candidate == Candidate::Failed || self.is_corrupt(id, key),
+                matches!(candidate, Candidate::Open(end) if end.was_compacted),
                 !image.eligible_leaders(key.0, key.1).contains(&id),
                 image.is_adding(key.0, key.1, id),
             )
@@ -275,21 +279,38 @@ fn can_recover(
     })
 }
 
-/// Returns the records that elect `leader`, whose log ends at `end`. That tells the accepted loss from a later rollback.
+/// Returns the records that elect `leader`. They say where its log ends, which tells the accepted loss from a later rollback.
 fn election(
     image: &Image,
     key: Key,
     partition: &PartitionImage,
-    (leader, end): (BrokerId, Option<ElectedEnd>),
+    leader: BrokerId,
+    candidates: &[(BrokerId, Candidate)],
 ) -> Vec<Record> {
     let mut records = Vec::from([unclean_change(key, partition, leader)]);
-    let end = end.unwrap_or_default();
-    if image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION && end != image.elected_end(key) {
+    let end = kept_end(image, key, leader, candidates).unwrap_or_default();
+    let raised_epoch = candidates
+        .iter()
+        .filter_map(|(_, candidate)| match candidate {
+            Candidate::Open(log)
+                if log.last_epoch > partition.leader_epoch
+                    && log.last_epoch <= image.max_log_epoch(key, partition) =>
+            {
+                Some(skip_epochs(partition.leader_epoch + 1, log.last_epoch))
+            }
+            _ => None,
+        });
+    let raised_epoch = raised_epoch.max().unwrap_or(0);
+    if image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+        && (end != image.elected_end(key) || raised_epoch > 0)
+    {
         records.push(Record::ElectedEnd(ElectedEndRecord {
             topic_id: key.0,
             partition: key.1,
             end_offset: end.offset,
             last_epoch: end.last_epoch.unwrap_or(-1),
+            was_compacted: end.was_compacted,
+            raised_epoch,
             ..ElectedEndRecord::default()
         }));
     }
@@ -308,13 +329,17 @@ fn kept_end(
         _ => None,
     })?;
     let Some(remote) = image.remote_log(key.0, key.1) else {
-        return Some(ElectedEnd::new(local.offset, local.last_epoch));
+        return Some(ElectedEnd::new(
+            local.offset,
+            local.last_epoch,
+            local.was_compacted,
+        ));
     };
     let remote_epoch = remote.segments().last().map_or(-1, |last| last.last_epoch);
     Some(
         match local.offset < remote.end() || (0..remote_epoch).contains(&local.last_epoch) {
-            true => ElectedEnd::new(remote.end(), remote_epoch),
-            false => ElectedEnd::new(local.offset, local.last_epoch),
+            true => ElectedEnd::new(remote.end(), remote_epoch, false),
+            false => ElectedEnd::new(local.offset, local.last_epoch, local.was_compacted),
         },
     )
 }
@@ -374,6 +399,7 @@ mod tests {
                 high_watermark,
                 start: 0,
                 is_stored: true,
+                was_compacted: false,
             })
         };
         for (case, min_end, other, expected) in [

@@ -58,6 +58,7 @@ impl Image {
             let mut row = ExtensionElectedEnd::default();
             ((row.topic_id, row.partition), row.end_offset) = (*key, end.offset);
             row.last_epoch = end.last_epoch.unwrap_or(-1);
+            row.was_compacted = end.was_compacted;
             extension.elected_ends.push(row);
         }
         for (directory, incarnation) in &lineage.lost_directories {
@@ -100,7 +101,7 @@ impl Image {
         let ends = (extension.elected_ends.iter()).map(|row| {
             (
                 (row.topic_id, row.partition),
-                ElectedEnd::new(row.end_offset, row.last_epoch),
+                ElectedEnd::new(row.end_offset, row.last_epoch, row.was_compacted),
             )
         });
         let bookmarks = extension.bookmarks.iter().map(|row| {

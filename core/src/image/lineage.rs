@@ -10,13 +10,14 @@ use alloc::vec::Vec;
 
 use super::bookmarks::Bookmark;
 use super::recovery_point::RecoveryPoint;
-use super::state::{Image, PartitionImage};
+use super::state::{Image, PartitionImage, partition_mut};
 use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
 use crate::ids::{BrokerId, Epoch, Offset, ProposalId};
 use crate::names::TRANSACTIONS_TOPIC;
 use crate::remote::{Fork, Marker, Position};
 use crate::time::Wall;
+use crate::wire::live::ElectedEndRecord;
 use crate::wire::{Str, Uuid};
 
 /// The runs of commands that the image remembers. A point before them counts as another history's.
@@ -25,6 +26,9 @@ pub(super) const MAX_RUNS: usize = 1_000;
 /// Metadata that is recovered may be older than the logs. It skips this many leader epochs, and producer ids, that they may contain.
 const SKIPPED_EPOCHS: i32 = 100_000;
 const SKIPPED_PRODUCER_IDS: i64 = 1 << 32;
+
+/// No checksum covers a batch's leader epoch, so one that more recoveries than these would have to explain counts as corrupt.
+const MAX_UNKNOWN_RECOVERIES: i32 = 10;
 
 /// The same metadata may be recovered again, so epochs and ids are also at least the seconds since this time, the start of 2025.
 const CLOCK_ORIGIN_S: i64 = 1_735_689_600;
@@ -75,13 +79,19 @@ pub(crate) struct ElectedEnd {
     pub(crate) offset: Offset,
     /// The leader epoch of the last record, unless there is none or it was deleted.
     pub(crate) last_epoch: Option<Epoch>,
+    /// Outdated configs may have removed records that the other replicas have.
+    pub(crate) was_compacted: bool,
 }
 
 impl ElectedEnd {
     /// A negative epoch means none.
-    pub(crate) fn new(offset: Offset, last_epoch: Epoch) -> Self {
+    pub(crate) fn new(offset: Offset, last_epoch: Epoch, was_compacted: bool) -> Self {
         let last_epoch = (last_epoch >= 0).then_some(last_epoch);
-        Self { offset, last_epoch }
+        Self {
+            offset,
+            last_epoch,
+            was_compacted,
+        }
     }
 }
 
@@ -105,6 +115,13 @@ impl Lineage {
             earlier.push_back(ended);
         }
     }
+}
+
+/// Raises an epoch to at least [`SKIPPED_EPOCHS`] beyond `used`. It does so in whole steps, so that two recoveries still differ by the
+/// time between them.
+pub(crate) fn skip_epochs(epoch: Epoch, used: Epoch) -> Epoch {
+    let min = used.saturating_add(SKIPPED_EPOCHS);
+    epoch.max(min.saturating_add(epoch.saturating_sub(min).rem_euclid(SKIPPED_EPOCHS)))
 }
 
 impl PartitionImage {
@@ -193,6 +210,34 @@ impl Image {
     /// Returns a partition that awaits its first leader after a recovery, if it had a complete replica.
     pub(crate) fn recovering(&self, partition: (Uuid, i32)) -> Option<&Recovering> {
         self.lineage.recovering.get(&partition)
+    }
+
+    /// Returns the greatest leader epoch that an intact log of a partition can have. An earlier recovery, of which this metadata knows
+    /// nothing, may have skipped more epochs than this one. The first election goes beyond them.
+    pub(crate) fn max_log_epoch(&self, key: (Uuid, i32), partition: &PartitionImage) -> Epoch {
+        match self.recovering(key).is_some_and(|it| it.former.is_some()) {
+            true => partition
+                .leader_epoch
+                .saturating_add(MAX_UNKNOWN_RECOVERIES * 2 * SKIPPED_EPOCHS),
+            false => partition.leader_epoch,
+        }
+    }
+
+    pub(super) fn apply_elected_end(&mut self, record: &ElectedEndRecord) {
+        let end = ElectedEnd::new(record.end_offset, record.last_epoch, record.was_compacted);
+        Arc::make_mut(&mut self.lineage.elected_ends)
+            .insert((record.topic_id, record.partition), end);
+        if record.raised_epoch > 0
+            && let Some(partition) = partition_mut(
+                &self.names,
+                &mut self.topics,
+                record.topic_id,
+                record.partition,
+            )
+        {
+            (partition.leader_epoch, partition.unclean_epoch) =
+                (record.raised_epoch, record.raised_epoch);
+        }
     }
 
     /// Returns the end of the log that a partition's last unclean election has kept, or that of an empty log.
@@ -310,8 +355,7 @@ impl Image {
                 self.eligible.replicas.remove(&(topic.id, number));
                 self.eligible.last_known.remove(&(topic.id, number));
                 partition.leader = None;
-                partition.leader_epoch =
-                    (partition.leader_epoch + SKIPPED_EPOCHS).max(seconds as i32);
+                partition.leader_epoch = skip_epochs(seconds as i32, partition.leader_epoch);
                 partition.partition_epoch += 1;
                 self.remote
                     .inherit((topic.id, number), partition.leader_epoch, former);
@@ -325,6 +369,21 @@ impl Image {
         self.lineage.recovery_point = recovery_point;
         self.lineage.later_metadata.extend(reporter);
         self.forget_store();
+    }
+
+    /// Takes a recovered image's leader epochs beyond those of the node's `present` metadata, which may be an earlier attempt's. Unstable.
+    #[doc(hidden)]
+    pub fn skip_epochs_of(&mut self, present: &Self) {
+        for topic in self.topics.values_mut().map(Arc::make_mut) {
+            for (number, partition) in (0..).zip(&mut topic.partitions) {
+                let used = present
+                    .partition(topic.id, number)
+                    .map(|it| it.leader_epoch);
+                if let Some(used) = used.filter(|used| *used > partition.leader_epoch) {
+                    partition.leader_epoch = skip_epochs(partition.leader_epoch, used);
+                }
+            }
+        }
     }
 }
 
@@ -392,6 +451,13 @@ mod tests {
             [earlier, last].map(|one| image.predates_lost_directory(directory, &[one])),
             [true, false]
         );
+    }
+
+    #[test]
+    fn two_recoveries_of_recovered_metadata_use_different_epochs() {
+        assert_eq!(skip_epochs(5_000_000, 3), 5_000_000);
+        let attempts = [5_000_001, 5_000_060, 5_000_120].map(|now| skip_epochs(now, 5_000_003));
+        assert_eq!(attempts, [5_200_001, 5_100_060, 5_100_120]);
     }
 
     #[test]

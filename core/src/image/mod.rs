@@ -22,7 +22,7 @@ pub(crate) use configs::{
 };
 pub use configs::{ResourceType, addresses, broker_synonym, is_valid_topic_config};
 pub(crate) use internal_topics::usable_brokers;
-pub(crate) use lineage::{ElectedEnd, FormerLog, Recovering};
+pub(crate) use lineage::{ElectedEnd, FormerLog, Recovering, skip_epochs};
 pub(crate) use names::{illegal_name, is_reserved};
 pub use reassignment::Reassignment;
 pub(crate) use remote::MAX_REMOTE_SEGMENTS;

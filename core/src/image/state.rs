@@ -4,7 +4,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::ElectedEnd;
 use super::configs::ResourceType;
 use super::eligible::{Eligible, Logs};
 use super::lineage::Lineage;
@@ -207,12 +206,7 @@ impl Image {
                     partition.last_in_sync = Some((BrokerId(record.broker_id), record.holder));
                 }
             }
-            Record::ElectedEnd(record) => {
-                Arc::make_mut(&mut self.lineage.elected_ends).insert(
-                    (record.topic_id, record.partition),
-                    ElectedEnd::new(record.end_offset, record.last_epoch),
-                );
-            }
+            Record::ElectedEnd(record) => self.apply_elected_end(record),
             Record::LaterMetadata(record) => self.apply_later_metadata(record),
             Record::Bookmark(record) => {
                 self.apply_bookmark(BrokerId(record.broker_id), MetaIndex(record.index as u64))

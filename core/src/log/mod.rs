@@ -3,6 +3,7 @@
 
 mod compaction;
 mod epochs;
+mod outcomes;
 mod producers;
 mod scrub;
 mod segments;
@@ -18,6 +19,7 @@ use crate::records::{Batch, Header, Marker};
 
 pub use compaction::{Compaction, Rules, Source};
 pub use epochs::Epochs;
+pub(crate) use outcomes::Outcomes;
 pub use producers::{Marked, Producers, Sequenced, Verdict};
 pub use scrub::Scrub;
 pub(crate) use segments::LastBatch;

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
+use super::Outcomes;
 use crate::ids::{Offset, SegmentId};
 use crate::mutant;
 use crate::read_plan::IndexPiece;
@@ -64,6 +65,7 @@ struct State {
     indexed: Vec<IndexPiece>,
     /// There has been a transaction in this log.
     any: bool,
+    outcomes: Outcomes,
 }
 
 static EMPTY: State = State {
@@ -75,6 +77,7 @@ static EMPTY: State = State {
     aborted: Vec::new(),
     indexed: Vec::new(),
     any: false,
+    outcomes: Outcomes::EMPTY,
 };
 
 impl Transactions {
@@ -94,6 +97,9 @@ impl Transactions {
         self.state_mut().any = true;
         // What compaction has emptied begins nothing: its marker may be gone.
         let says_nothing = placed.is_control() || placed.count == 0;
+        if placed.count > 0 {
+            (self.state_mut().outcomes).on_batch(placed.producer_id, placed.base_offset);
+        }
         match marker {
             Some(marker) => self.end(placed, marker.committed),
             None if says_nothing || self.is_open(placed.producer_id) => {}
@@ -186,6 +192,7 @@ impl Transactions {
         state.aborted.drain(..gone);
         let gone = state.indexed.partition_point(|piece| piece.last < upto);
         state.indexed.drain(..gone);
+        state.outcomes.forget_below(upto);
     }
 
     /// Transactions that were aborted and have records from `from` on and below `upto`, in the order in which they begin. More may stand in
@@ -286,6 +293,7 @@ impl Transactions {
         }
         let kept = then.state_mut();
         kept.any = state.any;
+        kept.outcomes = state.outcomes.at(end);
         kept.aborted = state.aborted[..later].to_vec();
         // These end in segments that are wholly below.
         kept.indexed.clone_from(&state.indexed);
@@ -313,6 +321,17 @@ impl Transactions {
     /// Where the others stand, in the order of their markers.
     pub fn all_indexed(&self) -> impl Iterator<Item = &IndexPiece> + '_ {
         self.state().indexed.iter()
+    }
+
+    pub(crate) fn outcomes(&self) -> &Outcomes {
+        &self.state().outcomes
+    }
+
+    pub(crate) fn with_outcomes(mut self, outcomes: Outcomes) -> Self {
+        if *self.outcomes() != outcomes {
+            self.state_mut().outcomes = outcomes;
+        }
+        self
     }
 
     /// Puts back what a checkpoint says.

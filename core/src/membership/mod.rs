@@ -158,6 +158,7 @@ fn leaderless_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<LeaderlessLog> {
             end_offset: log.end(),
             high_watermark: partition.hw().min(log.end()),
             start_offset: partition.stored_start(),
+            was_compacted: partition.was_compacted(),
             is_stored: partition.stored() >= log.end(),
             ..LeaderlessLog::default()
         })

@@ -86,6 +86,7 @@ fn a_heartbeat_survives_the_struct_of_0_3_0() {
             partition: 2,
         }]),
         leaderless_logs: Vec::from([LeaderlessLog {
+            was_compacted: false,
             high_watermark: 0,
             start_offset: 0,
             is_stored: false,

@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
+use core::mem::take;
 
 use bytes::{Buf, Bytes};
 
@@ -10,7 +11,7 @@ use super::segment::{RemoteSegment, UploadId};
 use super::{Cause, RemoteError, RemoteRead, RemoteRecords, Upload};
 use crate::checkpoint::Checkpoint;
 use crate::ids::Offset;
-use crate::log::{Aborted, Transactions};
+use crate::log::{Aborted, Outcomes, Transactions};
 use crate::mutant;
 use crate::records::build::hole;
 use crate::records::{Batch, Header, NO_TIMESTAMP};
@@ -42,6 +43,8 @@ pub struct ObjectWriter {
     reached: Offset,
     /// The producers with records in the object that no marker in it has ended, each with its first such offset.
     open: BTreeMap<i64, Offset>,
+    /// Starts as the upload's checkpoint has them.
+    outcomes: Outcomes,
 }
 
 impl ObjectWriter {
@@ -63,8 +66,11 @@ impl ObjectWriter {
             .map(row)
             .collect();
         index.aborted.sort_by_key(|one| one.first_offset);
+        let outcomes = Checkpoint::decode(index.checkpoint.clone())
+            .map(|it| it.transactions.outcomes().clone());
         Self {
             index,
+            outcomes: outcomes.unwrap_or_default(),
             id: upload.id,
             chunk_bytes,
             is_chunk_closed: false,
@@ -106,7 +112,7 @@ impl ObjectWriter {
             .chunks
             .last()
             .is_none_or(|chunk| chunk.size.saturating_add(header.len) > self.chunk_bytes)
-            | core::mem::take(&mut self.is_chunk_closed)
+            | take(&mut self.is_chunk_closed)
         {
             index.chunks.push(RemoteChunk {
                 max_timestamp: NO_TIMESTAMP,
@@ -122,6 +128,7 @@ impl ObjectWriter {
         }
         if header.is_control() {
             self.open.remove(&header.producer_id);
+            self.outcomes.remove(header.producer_id);
         } else if header.is_transactional() {
             self.open
                 .entry(header.producer_id)
@@ -158,14 +165,7 @@ impl ObjectWriter {
     /// If the batches did not end where the upload does.
     pub fn finish(mut self) -> Result<(Bytes, RemoteSegment), RemoteError> {
         let filler = self.fill_end();
-        // A replica that restarts here ignores them, but a recovered cluster learns that the object ends within a transaction.
-        if !self.open.is_empty()
-            && let Some(mut checkpoint) = Checkpoint::decode(self.index.checkpoint.clone())
-        {
-            checkpoint.transactions =
-                Transactions::restore(true, self.open.into_iter(), Vec::new(), Vec::new());
-            self.index.checkpoint = checkpoint.to_bytes();
-        }
+        self.complete_checkpoint();
         let incomplete = || {
             RemoteError::new(
                 Cause::Local,
@@ -189,6 +189,27 @@ impl ObjectWriter {
                 .chain(MAGIC),
         );
         Ok(([filler, bytes].concat().into(), segment))
+    }
+
+    /// Records the transactions that go on after the object. A replica that restarts here does not open them, but a recovered cluster
+    /// learns that the object ends within one.
+    fn complete_checkpoint(&mut self) {
+        let Some(mut checkpoint) = Checkpoint::decode(self.index.checkpoint.clone()) else {
+            return;
+        };
+        let (open, mut outcomes) = (take(&mut self.open), take(&mut self.outcomes));
+        open.keys().for_each(|id| outcomes.insert(*id, true));
+        for one in self
+            .index
+            .aborted
+            .iter()
+            .filter(|one| one.last_offset >= self.index.end_offset)
+        {
+            outcomes.insert(one.producer_id, false);
+        }
+        checkpoint.transactions =
+            Transactions::restore(!open.is_empty(), open.into_iter(), Vec::new(), Vec::new());
+        self.index.checkpoint = checkpoint.with_outcomes(outcomes).to_bytes();
     }
 
     /// Returns a hole for the object's last offset, if compaction has emptied that. The replacement of a lost object cannot choose its end.

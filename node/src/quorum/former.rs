@@ -235,15 +235,22 @@ pub(super) fn config_line(config: &str) -> String {
     line(UNKNOWN, config, "")
 }
 
-/// Writes no report for no lines.
-pub(super) async fn add_to_report(data: &Path, mut lines: BTreeSet<String>) -> io::Result<()> {
-    if lines.is_empty() {
-        return Ok(());
+async fn add_to_report(data: &Path, mut lines: BTreeSet<String>) -> io::Result<()> {
+    if !lines.is_empty() {
+        lines.extend(read_report(&data.join(FOLDER)).await);
     }
-    let directory = data.join(FOLDER);
-    lines.extend(read_report(&directory).await);
-    replace(&report_in(&directory), String::from_iter(lines).as_bytes()).await?;
-    replace(&directory.join(REPORTED), &[]).await
+    write_report(data, lines).await.map(drop)
+}
+
+/// Returns the files that it has written, which are none for no lines.
+pub(super) async fn write_report(data: &Path, lines: BTreeSet<String>) -> io::Result<Vec<PathBuf>> {
+    if lines.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (report, reported) = (data.join(LATER_METADATA), data.join(FOLDER).join(REPORTED));
+    replace(&report, String::from_iter(lines).as_bytes()).await?;
+    replace(&reported, &[]).await?;
+    Ok(vec![report, reported])
 }
 
 fn report_in(directory: &Path) -> PathBuf {

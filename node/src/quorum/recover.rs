@@ -201,7 +201,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         );
         let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
-        skip_epochs_of(&present, &mut image);
+        image.skip_epochs_of(&present);
         if keeps_id {
             image.succeed(&former);
         }
@@ -252,22 +252,10 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             .mark(data, &format!("broker.{}", me.0))
             .await?;
     }
-    found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
-    super::former::add_to_report(data, report).await?;
+    found.set_aside = replace_metadata(data, id, records.as_deref(), report).await?;
     keep_bookmarks(data, found.set_aside.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)
-}
-
-/// A recovery takes its leader epochs from the clock, but an earlier attempt may have had more elections than seconds have passed.
-fn skip_epochs_of(present: &Image, recovered: &mut Image) {
-    for topic in recovered.topics.values_mut().map(std::sync::Arc::make_mut) {
-        for (number, partition) in (0..).zip(&mut topic.partitions) {
-            if let Some(used) = present.partition(topic.id, number) {
-                partition.leader_epoch = partition.leader_epoch.max(used.leader_epoch);
-            }
-        }
-    }
 }
 
 /// A recovered cluster deletes the former one's bookmarks, but a corrected recovery needs them again.
@@ -341,6 +329,7 @@ async fn replace_metadata(
     data: &Path,
     id: Uuid,
     records: Option<&[u8]>,
+    report: BTreeSet<String>,
 ) -> io::Result<Option<PathBuf>> {
     let (folder, suffix) = (data.join(FOLDER), Uuid(entropy::bytes16()));
     let (next, aside) = (
@@ -363,10 +352,14 @@ async fn replace_metadata(
         }
         disk::sync_dir(&folder).await?;
     }
+    // Before the journal, because a repeat after a crash would no longer find the report's causes.
+    let kept = super::former::write_report(data, report).await?;
     journal::create(&next, records).await?;
     disk::rename(&next.join(journal::FILE), &folder.join(journal::FILE)).await?;
     cluster_id::store(&folder, id).await?;
-    let is_replaced = |name: &str| name == journal::FILE || name == cluster_id::FILE;
+    let is_replaced = |name: &str| {
+        name == journal::FILE || name == cluster_id::FILE || kept.contains(&folder.join(name))
+    };
     for file in former.iter().filter(|file| !is_replaced(&file.name)) {
         // A temporary file may be gone by now.
         if disk::exists(&folder.join(&file.name)).await? {

@@ -1,11 +1,26 @@
 //! A partition's leader appends the marker that ends a transaction there.
 
+use alloc::vec::Vec;
+
 use super::Appender;
 use crate::error::ErrorCode;
 use crate::ids::Offset;
+use crate::image::Image;
+use crate::mirror::COPIED_PRODUCER;
 use crate::mutant;
 use crate::records::Marker;
+use crate::replica::Partition;
 use crate::turn::Turn;
+
+impl Partition {
+    /// Returns true for a leader that has yet to write the lost marker of an uploaded transaction. Unstable.
+    #[doc(hidden)]
+    pub fn has_markers_to_restore(&self, image: &Image) -> bool {
+        self.leading()
+            .is_some_and(|(_, log)| log.transactions.outcomes().unmarked().next().is_some())
+            && !image.is_mirror(&self.topic)
+    }
+}
 
 impl Appender<'_> {
     /// Appends a coordinator's marker, and returns the offset after it. The coordinator repeats a marker whose response was lost.
@@ -54,5 +69,48 @@ impl Appender<'_> {
         }
         let offsets = self.append(turn, batch);
         Ok(offsets.ok_or(ErrorCode::NotLeaderOrFollower)?.end)
+    }
+
+    /// Ends the transactions that no coordinator will end. It aborts the copied ones of a promoted mirror, and repeats the
+    /// [outcomes](crate::log::Outcomes) of uploaded ones whose markers are lost.
+    ///
+    /// Every leader does this whenever it begins to serve, so one that crashes leaves the rest to the next.
+    pub(crate) fn end_orphaned_transactions(&mut self, turn: &mut Turn<'_>) {
+        let partition = &*self.partition;
+        let Some((_, log)) = partition.serving() else {
+            return;
+        };
+        let aborts = true;
+        mutant!(PromotionLeavesTransactionsOpen => aborts = false);
+        let copied = log
+            .transactions
+            .open()
+            .filter(|(id, _)| aborts && *id >= COPIED_PRODUCER);
+        // The known epochs fence neither a producer nor a coordinator.
+        let batch = |(id, committed)| {
+            let coordinator_epoch = log
+                .producers
+                .marked(id)
+                .map_or(0, |it| it.coordinator_epoch);
+            let marker = Marker {
+                committed,
+                coordinator_epoch,
+            };
+            marker.batch(id, log.producers.epoch(id).unwrap_or(0), turn.now.wall)
+        };
+        let orphaned = copied
+            .map(|(id, _)| (id, false))
+            .chain(log.transactions.outcomes().unmarked());
+        let markers = Vec::from_iter(orphaned.map(batch));
+        if markers.is_empty()
+            || turn.is_stopping()
+            || !partition.takes_urgent()
+            || turn.image.is_mirror(&partition.topic)
+        {
+            return;
+        }
+        for marker in markers {
+            self.append(turn, marker);
+        }
     }
 }

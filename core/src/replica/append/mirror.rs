@@ -1,15 +1,11 @@
-//! A leader appends copied batches to a mirror, and aborts their open transactions after the promotion.
-
-use alloc::vec::Vec;
+//! A leader appends copied batches to a mirror.
 
 use bytes::Bytes;
 
 use super::Appender;
 use crate::error::ErrorCode;
 use crate::ids::Offset;
-use crate::mirror::{COPIED_PRODUCER, adopt};
-use crate::mutant;
-use crate::records::Marker;
+use crate::mirror::adopt;
 use crate::turn::Turn;
 
 impl Appender<'_> {
@@ -50,36 +46,5 @@ impl Appender<'_> {
                 .end;
         }
         Ok(end)
-    }
-
-    /// Aborts the copied transactions that are open in a promoted topic, because no coordinator here knows them.
-    ///
-    /// Every leader does this whenever it begins to serve, so the rule needs no stored state.
-    pub(crate) fn abort_copied_transactions(&mut self, turn: &mut Turn<'_>) {
-        mutant!(PromotionLeavesTransactionsOpen => return);
-        let partition = &*self.partition;
-        let Some((_, log)) = partition.serving() else {
-            return;
-        };
-        let copied = log
-            .transactions
-            .open()
-            .filter(|(id, _)| *id >= COPIED_PRODUCER);
-        let copied =
-            Vec::from_iter(copied.map(|(id, _)| (id, log.producers.epoch(id).unwrap_or(0))));
-        if copied.is_empty()
-            || turn.is_stopping()
-            || !partition.takes_urgent()
-            || turn.image.is_mirror(&partition.topic)
-        {
-            return;
-        }
-        let abort = Marker {
-            committed: false,
-            coordinator_epoch: 0,
-        };
-        for (id, epoch) in copied {
-            self.append(turn, abort.batch(id, epoch, turn.now.wall));
-        }
     }
 }

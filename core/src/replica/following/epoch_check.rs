@@ -13,7 +13,7 @@
 //! compares the batch itself. Until the last probe it appends nothing, and reports none of these batches as fsynced.
 //!
 //! The check is due after a restart, and when a replica outside the ISR gets a new leader, whose own epoch may be the corrupt one. A log
-//! from before a recovery also probes a last batch that is committed: see `hosting/forks.rs`.
+//! of a recovered cluster also probes a last batch that is committed: see `hosting/forks.rs`.
 
 use super::truncation::{NextStep, parting, truncate_to};
 use crate::error::{ErrorCode, Fault};

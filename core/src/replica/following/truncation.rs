@@ -111,15 +111,23 @@ fn check_cleanup(
     partition: &Partition,
     part: &FetchedPartition,
 ) -> Result<(), Fault> {
+    let elected = unclean_epoch(turn, part.topic_id, part.partition);
     let is_due = partition.epoch_check.may_have_forked
         && part.error_code == ErrorCode::None.code()
         && part.log_start >= 0;
-    let Some(log) = partition.log().filter(|_| is_due) else {
+    let Some(log) = partition
+        .log()
+        .filter(|log| is_due && log.last_epoch().is_some_and(|last| last < elected))
+    else {
         return Ok(());
     };
     let uploaded =
         (turn.image.remote_log(part.topic_id, part.partition)).map_or(0, |remote| remote.end());
-    let was_compacted = partition.settings.compaction.is_none() && log.compacted() > log.start();
+    let was_compacted = partition.was_compacted()
+        || turn
+            .image
+            .elected_end((part.topic_id, part.partition))
+            .was_compacted;
     let has_other_start = log.start().max(uploaded) != part.log_start.max(uploaded);
     // A follower that was down has only missed the leader's retention.
     let has_expired = log.start() < part.log_start
@@ -322,6 +330,12 @@ fn restart_mixed_copy(
 }
 
 impl Partition {
+    /// Returns true if the log has been compacted, although its topic no longer is.
+    pub(crate) fn was_compacted(&self) -> bool {
+        self.settings.compaction.is_none()
+            && self.log().is_some_and(|log| log.compacted() > log.start())
+    }
+
     /// Returns true if this follower has begun a copy of a compacted log with its present leader, and has nothing of it yet.
     pub(crate) fn is_starting_copy(&self) -> bool {
         self.following().is_some_and(|(follower, log)| {

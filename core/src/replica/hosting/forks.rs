@@ -36,29 +36,25 @@ struct Comparison {
 }
 
 impl Partition {
-    /// Returns true if the log's last record was written before the cluster was recovered.
-    pub(in crate::replica) fn predates_recovery(
-        &self,
-        turn: &Turn<'_>,
-        placed: &PartitionImage,
-    ) -> bool {
-        let last_epoch = self.log().and_then(|log| log.last_epoch());
-        last_epoch.is_some_and(|epoch| placed.was_recovered_since(epoch))
+    /// Returns true for any log with records in a recovered cluster, because another recovery may have used this one's epochs too.
+    pub(super) fn may_have_forked(&self, turn: &Turn<'_>, placed: &PartitionImage) -> bool {
+        self.log().is_some_and(|log| log.last_epoch().is_some())
+            && placed.was_recovered_since(0)
             && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
     }
 
     /// Returns the offset whose batch must be read before this replica takes its role.
     fn offset_to_compare(&self, turn: &Turn<'_>, placed: &PartitionImage) -> Option<Offset> {
-        let log = self
-            .log()
-            .filter(|_| self.predates_recovery(turn, placed))?;
+        let log = self.log().filter(|_| self.may_have_forked(turn, placed))?;
         if placed.leader? != turn.me() {
             let is_due = !placed.isr.contains(&turn.me()) && log.segments.last_batch().is_none();
             return is_due.then(|| log.end() - 1);
         }
         let remote = turn.image.remote_log(self.topic_id, self.number)?;
         let last = log.end().min(self.remote_end()?) - 1;
-        let is_elected = placed.leader_epoch == placed.unclean_epoch && self.leading().is_none();
+        let is_elected = placed.leader_epoch == placed.unclean_epoch
+            && self.leading().is_none()
+            && placed.was_recovered_since(log.last_epoch()?);
         (is_elected && last >= log.start().max(remote.start())).then_some(last)
     }
 }

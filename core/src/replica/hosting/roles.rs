@@ -97,7 +97,8 @@ impl Replicas {
         if partition.is_opening() || !turn.is_registered() {
             return self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
         }
-        if let Some(fault) = partition.beyond(placed.leader_epoch) {
+        let key = (partition.topic_id, partition.number);
+        if let Some(fault) = partition.beyond(turn.image.max_log_epoch(key, placed)) {
             return self.fail(turn, id, fault);
         }
         // Without a leader too, so that an election can compare its log.
@@ -167,7 +168,7 @@ impl Replicas {
             let is_in_isr = placed.isr.contains(&turn.me());
             partition.epoch_check.restart(!is_in_isr);
             partition.epoch_check.may_have_forked =
-                !is_in_isr && partition.predates_recovery(turn, placed);
+                !is_in_isr && partition.may_have_forked(turn, placed);
             let key = (partition.topic_id, partition.number);
             let is_interrupted = turn.can_quarantine() && self.continuity.is_interrupted(key);
             partition.epoch_check.may_be_overtaken = is_interrupted
@@ -286,7 +287,7 @@ impl Replicas {
         let settings = Settings::of(topic, image, turn.config);
         report_demands(turn, topic_id, name, Some(before), Some(&settings));
         for id in Vec::from_iter(self.table.logs_of(topic_id)) {
-            self.table.appender(id).abort_copied_transactions(turn);
+            self.table.appender(id).end_orphaned_transactions(turn);
             let partition = self.table.partition_mut(id);
             partition.settings = Settings {
                 min_insync_replicas: min_insync_replicas(

@@ -51,8 +51,8 @@ enum Phase {
     Comparing(Offset),
     /// The object that ends at this offset is being read, because the log has some of its records.
     Verifying(Offset),
-    /// The checkpoint to restart with is being read. An inherited one only shows whether a transaction was open.
-    Reading { is_inherited: bool },
+    /// The checkpoint to restart with is being read.
+    Reading { is_own: bool },
     /// The next attempt waits for the timer.
     Failed,
 }
@@ -279,8 +279,6 @@ impl Tiering {
     ) {
         let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
-        let is_inherited = (start.or_else(|| partition.remote_end()))
-            .is_some_and(|start| partition.continues_inherited(turn, start));
         let verifies = turn.can_quarantine();
         mutant!(DroppedObjectsUnchecked => verifies = false);
         let comparison = partition.next_comparison(image).filter(|_| verifies);
@@ -309,14 +307,16 @@ impl Tiering {
             let read = RemoteOp::ReadCheckpoint(object);
             return turn.push(Effect::Remote(RemoteId::Start(id, start), read));
         }
-        // Another cluster's producer ids and epochs may be ahead of this one's coordinators, and would fence their producers.
-        let last = Some(remote.find(start - 1)).filter(|last| {
-            *last < remote.segments().len() && (remote.is_own(*last) || is_inherited)
+        let at = remote.find(start - 1);
+        let last = Some(at).filter(|at| {
+            *at < remote.segments().len() && (remote.is_own(*at) || turn.can_quarantine())
         });
         mutant!(RemoteProducersNotLoaded => last = None);
         match last.and_then(|last| image.remote_object(topic_id, number, last)) {
             Some(object) => {
-                tier.restart.phase = Phase::Reading { is_inherited };
+                tier.restart.phase = Phase::Reading {
+                    is_own: remote.is_own(at),
+                };
                 turn.push(Effect::Remote(
                     RemoteId::Start(id, start),
                     RemoteOp::ReadCheckpoint(object),
@@ -385,32 +385,51 @@ impl Tiering {
         {
             return self.on_dropped_object(turn, table, (id, start), result);
         }
-        let is_inherited =
-            tier.is_some_and(|tier| tier.restart.phase == Phase::Reading { is_inherited: true });
-        let mut ends_in_transaction = false;
+        let is_foreign =
+            tier.is_some_and(|tier| tier.restart.phase == Phase::Reading { is_own: false });
+        let mut ends_in_transaction = true;
         let checkpoint = match result {
-            Ok(RemoteDone::Checkpoint(bytes)) if is_inherited => {
-                ends_in_transaction = Checkpoint::decode(bytes)
-                    .is_some_and(|it| it.transactions.open().next().is_some());
-                Some(recovery::beginning_at(start))
+            // Another cluster's producer ids and epochs may be ahead of this one's coordinators, and would fence their producers.
+            Ok(RemoteDone::Checkpoint(bytes)) if is_foreign => {
+                let transactions = Checkpoint::decode(bytes)
+                    .map(|it| it.transactions)
+                    .unwrap_or_default();
+                ends_in_transaction = transactions.open().next().is_some();
+                Some(
+                    Checkpoint::nothing(start)
+                        .with_outcomes(transactions.outcomes().clone())
+                        .to_bytes(),
+                )
             }
             Ok(RemoteDone::Checkpoint(bytes))
                 if let Some(later) = Recovered::from_checkpoint(bytes.clone())
                     && later.start >= start =>
             {
-                Some(Checkpoint::continuing(&later.into_log(), start).to_bytes())
+                let outcomes = later.transactions.outcomes().clone();
+                Some(
+                    Checkpoint::continuing(&later.into_log(), start)
+                        .with_outcomes(outcomes)
+                        .to_bytes(),
+                )
             }
             failed => {
                 let error = failed.err().unwrap_or_else(unexpected);
-                ends_in_transaction = is_inherited;
-                // A follower waits, because it may only have the wrong store, and the next upload replaces a lost object. An elected
-                // leader goes on, and its producers then count as unknown, as after retention.
-                let is_follower = table.get(id).and_then(Partition::following).is_some();
-                let is_lost =
-                    matches!(error.cause, Cause::Missing | Cause::Corrupt) && !is_follower;
+                let is_lost = matches!(error.cause, Cause::Missing | Cause::Corrupt);
+                let goes_on = table
+                    .get(id)
+                    .is_some_and(|partition| match partition.following() {
+                        // It may only have the wrong store, and the next upload replaces a lost object.
+                        Some(_) => is_foreign,
+                        // The producers then count as unknown, as after retention. A recovered partition has a report for that.
+                        None => {
+                            is_lost
+                                || is_foreign
+                                    && (!turn.config.has_remote_storage
+                                        || partition.continues_inherited(turn, start))
+                        }
+                    });
                 self.on_remote_failure(turn, table, "read", Some(id), error);
-                // A recovered partition does not wait for the store only to find out whether a transaction was open.
-                (is_lost || is_inherited).then(|| recovery::beginning_at(start))
+                goes_on.then(|| recovery::beginning_at(start))
             }
         };
         let tier = table

@@ -12,7 +12,7 @@ use crate::command::RECOVERY_METADATA_VERSION;
 use crate::effect::Effect;
 use crate::ids::{LogId, MetaIndex, Offset};
 use crate::image::Image;
-use crate::log::{Segment, Source};
+use crate::log::{Outcomes, Segment, Source};
 use crate::mutant;
 use crate::probe;
 use crate::remote::{
@@ -132,7 +132,9 @@ impl Partition {
                     start_offset,
                 })
                 .collect(),
-            checkpoint: Checkpoint::continuing(log, end).to_bytes(),
+            checkpoint: Checkpoint::continuing(log, end)
+                .with_outcomes(Outcomes::spanning(log, end))
+                .to_bytes(),
             topic: self.topic.clone(),
             partition_count: topic.partitions.len() as i32,
             configs: topic

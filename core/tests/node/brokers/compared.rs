@@ -128,6 +128,7 @@ fn report_fully(
     ),
 ) {
     let log = wire::live::broker_heartbeat_request::LeaderlessLog {
+        was_compacted: false,
         topic_id: alone.node.image().topics["both"].id,
         partition: 0,
         leader_epoch: image(alone, 0).leader_epoch,

@@ -260,6 +260,8 @@ pub struct LeaderlessLog {
     pub start_offset: i64,
     /// Versions 0+, tag 2.
     pub is_stored: bool,
+    /// Versions 0+, tag 3.
+    pub was_compacted: bool,
 }
 
 impl Part for LeaderlessLog {
@@ -275,6 +277,7 @@ impl Part for LeaderlessLog {
             high_watermark: 0,
             start_offset: 0,
             is_stored: false,
+            was_compacted: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -282,6 +285,7 @@ impl Part for LeaderlessLog {
                 0 => it.high_watermark = r.i64()?,
                 1 => it.start_offset = r.i64()?,
                 2 => it.is_stored = r.bool()?,
+                3 => it.was_compacted = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -308,6 +312,11 @@ impl Part for LeaderlessLog {
         if self.is_stored {
             let tag = w.open_tag(&tags, 2);
             w.bool(self.is_stored);
+            w.close_tag(tag)?;
+        }
+        if self.was_compacted {
+            let tag = w.open_tag(&tags, 3);
+            w.bool(self.was_compacted);
             w.close_tag(tag)?;
         }
         Ok(())

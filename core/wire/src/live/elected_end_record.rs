@@ -15,19 +15,32 @@ pub struct ElectedEndRecord {
     pub end_offset: i64,
     /// Versions 0+.
     pub last_epoch: i32,
+    /// Versions 0+, tag 0.
+    pub was_compacted: bool,
+    /// Versions 0+, tag 1.
+    pub raised_epoch: i32,
 }
 
 impl Part for ElectedEndRecord {
     const LEAST: usize = 33;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             end_offset: r.i64()?,
             last_epoch: r.i32()?,
+            was_compacted: false,
+            raised_epoch: 0,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.was_compacted = r.bool()?,
+                1 => it.raised_epoch = r.i32()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -36,7 +49,17 @@ impl Part for ElectedEndRecord {
         w.i32(self.partition);
         w.i64(self.end_offset);
         w.i32(self.last_epoch);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.was_compacted {
+            let tag = w.open_tag(&tags, 0);
+            w.bool(self.was_compacted);
+            w.close_tag(tag)?;
+        }
+        if self.raised_epoch != 0 {
+            let tag = w.open_tag(&tags, 1);
+            w.i32(self.raised_epoch);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

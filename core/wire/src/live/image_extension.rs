@@ -193,19 +193,28 @@ pub struct ExtensionElectedEnd {
     pub end_offset: i64,
     /// Versions 0+.
     pub last_epoch: i32,
+    /// Versions 0+, tag 0.
+    pub was_compacted: bool,
 }
 
 impl Part for ExtensionElectedEnd {
     const LEAST: usize = 33;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             end_offset: r.i64()?,
             last_epoch: r.i32()?,
+            was_compacted: false,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.was_compacted = r.bool()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -214,7 +223,12 @@ impl Part for ExtensionElectedEnd {
         w.i32(self.partition);
         w.i64(self.end_offset);
         w.i32(self.last_epoch);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.was_compacted {
+            let tag = w.open_tag(&tags, 0);
+            w.bool(self.was_compacted);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -1,0 +1,77 @@
+"""A log that continues after its objects, although the markers of their last transactions are lost."""
+import shutil
+import subprocess
+
+import pytest
+
+from support.node import Node, eventually, steady_port
+from system.clients.librdkafka import consume, create, produce, producer
+
+
+def run(node, *words, code=0):
+    done = subprocess.run([node.binary, *words, "-b", node.address], capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stderr
+
+
+@pytest.fixture
+def node(binary, tmp_path):
+    """A stopped node on an empty backup. Two transactions have records in its last object, and two only in the one before."""
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    made = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+    try:
+        create(made.start(), "t", remote_storage_enable="true", segment_bytes=1 << 20)
+        made.stop()
+        shutil.copytree(made.data, tmp_path / "empty")
+        made.start()
+        writers = {name: producer(made, transactional_id=name) for name in ["commit-1", "abort-1", "commit-2", "abort-2"]}
+        for name, writer in writers.items():
+            writer.init_transactions(30)
+            writer.begin_transaction()
+            writer.produce("t", name.ljust(400_000))
+            assert writer.flush(30) == 0
+        produce(made, "t", ["lost".ljust(400_000)])
+        for name, writer in writers.items():
+            (writer.commit_transaction if name.startswith("commit") else writer.abort_transaction)(30)
+        eventually("two segments are uploaded", lambda: len(list(tmp_path.glob("store/*/t.*/0/*.segment"))) == 2)
+        made.stop()
+        shutil.rmtree(made.data)
+        (tmp_path / "empty").rename(made.data)
+        yield made
+    finally:
+        made.close()
+
+
+@pytest.mark.parametrize("is_recovered", [False, True])
+def test_a_backup_has_the_outcomes_of_the_objects(node, tmp_path, is_recovered):
+    if is_recovered:
+        subprocess.check_call([node.binary, "recover", node.command()[3]])
+        node.start()
+    else:
+        shutil.rmtree(node.data)
+        run(node.start(), "topics", "restore", "t", "--server-config", node.command()[3])
+    produce(node, "t", ["new"])
+    assert "no marker" not in run(node, "backup", "create", tmp_path / "backup")
+    run(node, "restore", tmp_path / "backup", "--prefix", "copy-")
+    for topic in ["t", "copy-t"]:
+        records = consume(node, topic, 3, isolation_level="read_committed")
+        assert [(it.offset(), it.value().strip()) for it in records] == [(0, b"commit-1"), (2, b"commit-2"), (8, b"new")]
+
+
+def test_a_backup_and_a_promotion_notice_outcomes_that_could_not_be_read(node, tmp_path):
+    subprocess.check_call([node.binary, "recover", node.command()[3]])
+    (tmp_path / "store").rename(tmp_path / "volume")
+    produce(node.start(), "t", ["new"])
+    node.stop()
+    shutil.copytree(tmp_path / "volume", tmp_path / "store", dirs_exist_ok=True)
+    assert "offset 0 of t-0 has no marker" in run(node.start(), "backup", "create", tmp_path / "backup")
+    mirror = Node(node.binary, tmp_path / "mirror", steady_port())
+    try:
+        with subprocess.Popen([node.binary, "mirror", "run", "--source", node.address, "-b", mirror.start().address]) as copier:
+            try:
+                eventually("it is copied", lambda: any(it.stat().st_size for it in mirror.data.glob("t-0/*.log")))
+            finally:
+                copier.kill()
+        assert "has no marker" in run(mirror, "mirror", "promote", "--topics", "t", "--source", node.address, code=1)
+    finally:
+        mirror.close()
