@@ -625,7 +625,8 @@ def test_a_recovery_keeps_the_log_that_outdated_configs_have_not_compacted(binar
         cluster.kill()
 
 
-def test_a_replica_of_another_attempt_is_quarantined_although_the_epochs_agree(cluster, tmp_path):
+@pytest.mark.parametrize("is_trimmed", [False, True])
+def test_a_replica_of_another_attempt_is_quarantined_although_the_epochs_agree(cluster, tmp_path, is_trimmed):
     first, second, last = cluster.nodes.values()
     create(cluster, "t", 1, 3)
     produce(cluster, "t", ["shared"])
@@ -644,6 +645,9 @@ def test_a_replica_of_another_attempt_is_quarantined_although_the_epochs_agree(c
         (tmp_path / f"recovered-{node.number}").rename(node.data)
     produce(cluster.start(), "t", ["current"])
     await_isr(cluster)
+    if is_trimmed:
+        produce(cluster, "t", ["more"])
+        subprocess.check_call([last.binary, "topics", "delete-records", "t", "--before", "3", "--timeout", "60", "-b", last.address])
     last.stop()
     shutil.rmtree(last.data)
     shutil.copytree(tmp_path / f"attempt-{last.number}", last.data, ignore=shutil.ignore_patterns("__cluster_metadata-0", "highwater-bookmark.*"))

@@ -132,6 +132,10 @@ impl PartitionImage {
 }
 
 impl Image {
+    /// The [bookmark](Self::bookmark) that `highwater recover` leaves. Unstable.
+    #[doc(hidden)]
+    pub const RECOVERED_BOOKMARK: &str = "recovered";
+
     /// Returns the cluster id that clients see.
     ///
     /// Nodes and the object store know the cluster by [`Image::cluster_id`], which is always random. So two clusters stay apart even if

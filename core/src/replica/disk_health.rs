@@ -121,7 +121,12 @@ impl DiskHealth {
         };
         let is_dispensable = !image.isr.contains(&turn.me()) && image.leader.is_some();
         mutant!(RefillInSync => is_dispensable = true);
-        let overruled = matches!(partition.state(), State::Failed(Fault::Overruled { .. }));
+        let overruled = match partition.state() {
+            State::Failed(Fault::Overruled { .. }) => true,
+            // The log may be intact, with the records of another recovery.
+            State::Failed(Fault::Ahead { .. }) => image.was_recovered_since(0),
+            _ => false,
+        };
         if !is_dispensable || !partition.quarantine() {
             return;
         }

@@ -26,7 +26,7 @@ const POSITION: &str = "highwater-position";
 const SEPARATOR: &str = "/markers/";
 
 /// The bookmark that `highwater recover` leaves.
-pub(crate) const RECOVERED: &str = "recovered";
+pub(crate) const RECOVERED: &str = Image::RECOVERED_BOOKMARK;
 
 /// The time between two bookmarks for writes, per broker in the cluster. The controller thus records about one per second.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -88,7 +88,12 @@ impl Bookmark {
     pub(crate) fn reached(&self) -> Vec<String> {
         // A copy may have left out empty files.
         if self.earlier.iter().all(|it| index(it).is_none()) && index(&self.position).is_some() {
-            return vec![self.position.clone()];
+            return self
+                .earlier
+                .iter()
+                .chain([&self.position])
+                .cloned()
+                .collect();
         }
         self.earlier
             .iter()

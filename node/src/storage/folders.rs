@@ -399,8 +399,23 @@ pub(super) async fn set_aside(
         let is_same = owner(&aside).await.ok() == Some(Owner::Topic(topic_id));
         let known = async |folder: &Path| read_mark(folder).await.unwrap_or_default();
         let had_more = is_same && known(&aside).await > known(&folder).await;
-        let worse = if had_more { &folder } else { &aside };
-        discard(data, name, worse).await?;
+        let (better, worse) = if had_more {
+            (&aside, &folder)
+        } else {
+            (&folder, &aside)
+        };
+        // After a rollback the two can be of different histories, and either can have the only copy of records.
+        if is_same
+            && matches!(
+                super::quarantined::have_diverged(better, worse).await,
+                Ok(true)
+            )
+        {
+            rename_directory(worse, &self::aside(data, name, OVERRULED)).await?;
+            disk::sync_dir(data).await?;
+        } else {
+            discard(data, name, worse).await?;
+        }
     }
     if disk::exists(&folder).await? {
         rename_directory(&folder, &aside).await?;

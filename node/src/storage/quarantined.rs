@@ -61,22 +61,13 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
     ) else {
         return Ok(None);
     };
-    let mut segments = segment_files(&directory).await?;
-    segments.retain(|segment| segment.id.base < committed);
-    segments.sort_by_key(|segment| segment.id);
-    let (mut offset, mut epoch, mut timestamp) = (-1, -1, None);
-    for segment in segments.iter().rev() {
-        let path = directory.join(segment.id.to_string());
-        let file = File::open_in_background(&path, Open::Read).await?;
-        if let Some(last) = last_batch(&file, committed).await? {
-            (offset, epoch) = (last.last_offset(), last.leader_epoch);
-            timestamp = (!name.ends_with(DAMAGED)
-                && !name.ends_with(OVERRULED)
-                && !last.may_be_compacted())
-            .then_some(last.max_timestamp);
-            break;
-        }
-    }
+    let last = last_batch_below(&directory, committed).await?;
+    let (offset, epoch) = last.map_or((-1, -1), |last| (last.last_offset(), last.leader_epoch));
+    let timestamp = last
+        .filter(|last| {
+            !name.ends_with(DAMAGED) && !name.ends_with(OVERRULED) && !last.may_be_compacted()
+        })
+        .map(|last| last.max_timestamp);
     let missing_end = (name.ends_with(DAMAGED) && offset + 1 < committed).then_some(committed);
     Ok(
         (offset >= 0 || missing_end.is_some()).then(|| QuarantinedLog {
@@ -90,6 +81,34 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
             bookmarks: None,
         }),
     )
+}
+
+/// Returns true if the `longer` log has another leader's records in place of the `shorter` one's last committed batch.
+pub(super) async fn have_diverged(longer: &Path, shorter: &Path) -> io::Result<bool> {
+    let committed = read_mark(shorter).await?.unwrap_or(0);
+    let Some(own) = last_batch_below(shorter, committed).await? else {
+        return Ok(false);
+    };
+    let other = last_batch_below(longer, own.end_offset()).await?;
+    // The search stops early at corruption, so an earlier epoch counts only at the same offset.
+    Ok(other.is_some_and(|other| {
+        other.leader_epoch > own.leader_epoch
+            || other.leader_epoch < own.leader_epoch && other.end_offset() == own.end_offset()
+    }))
+}
+
+async fn last_batch_below(directory: &Path, end: Offset) -> io::Result<Option<Header>> {
+    let mut segments = segment_files(directory).await?;
+    segments.retain(|segment| segment.id.base < end);
+    segments.sort_by_key(|segment| segment.id);
+    for segment in segments.iter().rev() {
+        let path = directory.join(segment.id.to_string());
+        let file = File::open_in_background(&path, Open::Read).await?;
+        if let Some(last) = last_batch(&file, end).await? {
+            return Ok(Some(last));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the header of a segment's last batch below `end`.

@@ -40,6 +40,8 @@ pub(in crate::replica) struct EpochCheck {
     pub(in crate::replica) has_rejoined: bool,
     /// The broker has run on another directory since this log was written, so a tail that the leader lacks may be acknowledged.
     pub(in crate::replica) was_put_back: bool,
+    /// `highwater recover` may have run since this log was written, whatever its epochs suggest.
+    pub(in crate::replica) predates_join: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -56,7 +58,7 @@ impl EpochCheck {
     /// Ends the check. A replica that appends needs none: it leads, or it had nothing to probe.
     pub(in crate::replica) fn finish(&mut self) {
         (self.step, self.unchecked_from, self.may_have_forked) = (Step::Done, None, false);
-        self.was_put_back = false;
+        (self.was_put_back, self.predates_join) = (false, false);
     }
 
     /// Records that recovery has read the epochs from `covered` on from batch headers.

@@ -54,7 +54,7 @@ pub(in crate::replica) fn reconcile(
 
     // 1. After an unclean election or a rollback, the two logs can no longer be compared.
     if is_emptied_and_overtaken(turn, partition, log, part)
-        || !partition.epoch_check.has_rejoined && is_uncomparable(turn, log, part)
+        || is_uncomparable(turn, partition, log, part)
     {
         let (leader_end, end) = (part.log_start, log.end());
         let is_accepted = unclean_epoch(turn, part.topic_id, part.partition) > 0
@@ -168,16 +168,26 @@ fn is_emptied_and_overtaken(
         && (turn.image.remote_log(part.topic_id, part.partition)).is_none_or(|remote| log.start() > remote.end())
 }
 
-/// Case 1, for a log from before the election whose offsets the leader has deleted or uploaded.
-fn is_uncomparable(turn: &Turn<'_>, log: &Log, part: &FetchedPartition) -> bool {
+/// Case 1, for a log from before the election or the recovery whose offsets the leader has deleted or uploaded.
+fn is_uncomparable(
+    turn: &Turn<'_>,
+    partition: &Partition,
+    log: &Log,
+    part: &FetchedPartition,
+) -> bool {
     let codes = [
         ErrorCode::OffsetOutOfRange,
         ErrorCode::OffsetMovedToTieredStorage,
     ];
+    let (check, elected) = (
+        partition.epoch_check,
+        unclean_epoch(turn, part.topic_id, part.partition),
+    );
     codes.map(ErrorCode::code).contains(&part.error_code)
         && log.end() <= part.log_start
-        && (log.last_epoch())
-            .is_some_and(|last| last < unclean_epoch(turn, part.topic_id, part.partition))
+        && (log.last_epoch()).is_some_and(|last| {
+            !check.has_rejoined && last < elected || check.may_have_forked && check.predates_join
+        })
 }
 
 /// Returns the offset to which a follower truncates. `epoch` is the leader's largest that is not above the follower's last, and ends at `end`
@@ -330,10 +340,13 @@ fn restart_mixed_copy(
 }
 
 impl Partition {
-    /// Returns true if the log has been compacted, although its topic no longer is.
+    /// Returns true if the log, or the one that it has copied, has been compacted, although its topic no longer is.
     pub(crate) fn was_compacted(&self) -> bool {
         self.settings.compaction.is_none()
-            && self.log().is_some_and(|log| log.compacted() > log.start())
+            && self.log().is_some_and(|log| {
+                log.compacted() > log.start()
+                    || log.segments.iter().any(|it| it.only_holes_from.is_some())
+            })
     }
 
     /// Returns true if this follower has begun a copy of a compacted log with its present leader, and has nothing of it yet.

@@ -10,7 +10,7 @@ use super::{Removal, Replicas};
 use crate::effect::{Cut, Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
-use crate::image::PartitionImage;
+use crate::image::{Image, PartitionImage};
 use crate::log::Log;
 use crate::mutant;
 use crate::note::Notice;
@@ -244,8 +244,10 @@ impl Replicas {
         self.on_all_partitions(turn);
         self.table.begin_startup(turn);
         self.remove_past_replicas(turn);
+        let has_joined = bookmarks.iter().any(|it| it == Image::RECOVERED_BOOKMARK);
         for partition in self.table.iter_mut() {
             partition.epoch_check.was_put_back = was_put_back;
+            partition.epoch_check.predates_join = has_joined;
         }
         let (me, image) = (turn.me(), turn.image);
         if turn.boot.stopped_epoch.is_some() && image.may_have_started_cleanly(me) {

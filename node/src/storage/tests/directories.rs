@@ -445,3 +445,35 @@ fn an_interrupted_deletion_does_not_look_like_a_directory_that_was_put_back() {
         assert!(!holds_logs(data).await.unwrap());
     });
 }
+
+#[test]
+fn a_damaged_log_of_another_history_is_not_replaced() {
+    process::run(async {
+        let (data, _) = Owner::begin().await;
+        for (epoch, batches, overruled) in [(0u8, 1, 0), (0, 2, 0), (1, 3, 1)] {
+            let mut owner = Owner::open_as(&data, FOLDER, TOPIC, Arc::default()).await;
+            owner.logs.segment(ID, SegmentOp::Mark(batches));
+            owner.rest().await;
+            let marker = highwater_core::records::Marker {
+                committed: true,
+                coordinator_epoch: 0,
+            };
+            let batch = marker.batch(1, 0, highwater_core::Wall(0));
+            let bytes = Vec::from_iter((0..batches).flat_map(|at| batch.placed(at, epoch.into())));
+            let segment = data.join(FOLDER).join(format!("{:020}.log", 0));
+            replace(&segment, &bytes).await.unwrap();
+            folders::set_aside(&data, FOLDER, TOPIC, false)
+                .await
+                .unwrap();
+            let entries = disk::list(&data).await.unwrap();
+            assert_eq!(
+                entries
+                    .iter()
+                    .filter(|it| it.name.ends_with("-overruled"))
+                    .count(),
+                overruled
+            );
+        }
+        disk::remove_dir_all(&data).await.unwrap();
+    });
+}
