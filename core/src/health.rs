@@ -303,7 +303,11 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
     let remote = image.remote_log(*topic_id, *partition);
     let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(&offset));
     let tier = if is_remote { 'r' } else { 'l' };
-    let time = log.timestamp.map(|ms| format!(":{ms}")).unwrap_or_default();
+    let time = log
+        .timestamp
+        .filter(|_| !is_overruled)
+        .map(|ms| format!(":{ms}"))
+        .unwrap_or_default();
     Some(format!(
         "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}{time}"
     ))

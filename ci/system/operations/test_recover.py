@@ -675,3 +675,29 @@ def test_a_recovery_does_not_excuse_a_damaged_directory_with_later_records(binar
         eventually("health passes", lambda: not health(node))
     finally:
         node.close()
+
+
+@pytest.mark.parametrize("is_tiered", [False, True])
+def test_a_partition_directory_of_another_history_is_quarantined_without_a_recovery(binary, tmp_path, is_tiered):
+    cluster = Cluster(binary, tmp_path, remote_log_storage_url=f"file://{tmp_path}/store", remote_log_manager_task_interval_ms=100).start()
+    try:
+        create(cluster, "t", 1, 3, remote_storage_enable=str(is_tiered).lower())
+        produce(cluster, "t", ["current"])
+        leader = cluster.nodes[metadata(cluster, "t").topics["t"].partitions[0].leader]
+        # Its only batch has the same offset, size and leader epoch.
+        create(cluster, "other", 1, 3)
+        produce(cluster, "other", ["earlier"])
+        follower = next(node for node in cluster.nodes.values() if node is not leader)
+        segment = f"{0:020}.log"
+        eventually("it is known to be committed", (follower.data / "t-0" / "highwater.committed").exists)
+        follower.stop()
+        shutil.copy(follower.data / "other-0" / segment, follower.data / "t-0")
+        if is_tiered:
+            produce(leader, "t", ["later"])
+            subprocess.check_call([binary, "configs", "set", "topic", "t", "local.retention.ms=1", "--timeout", "60", "-b", leader.address])
+            eventually("it is only in the store", lambda: not (leader.data / "t-0" / segment).exists())
+        follower.start()
+        eventually("health fails", lambda: "unrecovered replicas" in health(leader))
+        assert any(b"earlier" in it.read_bytes() for it in follower.data.glob("t-0.*-overruled/*.log"))
+    finally:
+        cluster.kill()

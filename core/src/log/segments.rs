@@ -297,13 +297,20 @@ pub struct Segments(Vec<Segment>, Option<LastBatch>);
 pub(crate) struct LastBatch {
     pub(crate) base_offset: Offset,
     crc: u32,
+    may_be_compacted: bool,
 }
 
 impl LastBatch {
+    /// Returns true if `other`, which has this batch's first offset, has other records.
+    pub(crate) fn contradicts(self, other: &Header) -> bool {
+        self != Self::of(other) && !self.may_be_compacted && !other.may_be_compacted()
+    }
+
     pub(crate) fn of(header: &Header) -> Self {
         Self {
             base_offset: header.base_offset,
             crc: header.crc,
+            may_be_compacted: header.may_be_compacted(),
         }
     }
 }

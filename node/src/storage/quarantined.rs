@@ -5,11 +5,11 @@ use std::path::Path;
 
 use highwater_core::Offset;
 use highwater_core::live::QuarantinedLog;
-use highwater_core::records::Header;
+use highwater_core::records::{Header, check_stored};
 
 use super::bookmark::Bookmark;
 use super::checkpoint::read_mark;
-use super::folders::{DAMAGED, OVERRULED, Owner, owner, partition_number, recorded_partition};
+use super::folders::{DAMAGED, Owner, owner, partition_number, recorded_partition};
 use super::recover::segment_files;
 use super::resync::Headers;
 use crate::io::disk::{self, File, Open};
@@ -19,6 +19,9 @@ const MAX_COPIES: usize = 101;
 
 /// How many levels of a directory that the node has not created are searched for logs.
 const MAX_DEPTH: usize = 3;
+
+/// A longer batch is compared only by its leader epoch, because its length may be corrupt.
+const MAX_CHECKED_BYTES: u32 = 16 << 20;
 
 /// Adds the logs in a directory that an operator has left in the data directory, such as `orders-0.bak`, with their paths.
 pub(super) async fn read_copies(
@@ -62,12 +65,12 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
         return Ok(None);
     };
     let last = last_batch_below(&directory, committed).await?;
-    let (offset, epoch) = last.map_or((-1, -1), |last| (last.last_offset(), last.leader_epoch));
+    let (offset, epoch) = last.map_or((-1, -1), |last| {
+        (last.header.last_offset(), last.header.leader_epoch)
+    });
     let timestamp = last
-        .filter(|last| {
-            !name.ends_with(DAMAGED) && !name.ends_with(OVERRULED) && !last.may_be_compacted()
-        })
-        .map(|last| last.max_timestamp);
+        .filter(|last| last.is_original)
+        .map(|last| last.header.max_timestamp);
     let missing_end = (name.ends_with(DAMAGED) && offset + 1 < committed).then_some(committed);
     Ok(
         (offset >= 0 || missing_end.is_some()).then(|| QuarantinedLog {
@@ -83,21 +86,33 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
     )
 }
 
-/// Returns true if the `longer` log has another leader's records in place of the `shorter` one's last committed batch.
+/// Returns true if the `longer` log has other records in place of the `shorter` one's last committed batch.
 pub(super) async fn have_diverged(longer: &Path, shorter: &Path) -> io::Result<bool> {
     let committed = read_mark(shorter).await?.unwrap_or(0);
     let Some(own) = last_batch_below(shorter, committed).await? else {
         return Ok(false);
     };
-    let other = last_batch_below(longer, own.end_offset()).await?;
-    // The search stops early at corruption, so an earlier epoch counts only at the same offset.
-    Ok(other.is_some_and(|other| {
-        other.leader_epoch > own.leader_epoch
-            || other.leader_epoch < own.leader_epoch && other.end_offset() == own.end_offset()
-    }))
+    let Some(other) = last_batch_below(longer, own.header.end_offset()).await? else {
+        return Ok(false);
+    };
+    let (are_original, own, other) = (
+        own.is_original && other.is_original,
+        own.header,
+        other.header,
+    );
+    // The search stops early at corruption, so the other batch may be an earlier one.
+    Ok(other.leader_epoch > own.leader_epoch
+        || other.end_offset() > own.base_offset && are_original && other.crc != own.crc)
 }
 
-async fn last_batch_below(directory: &Path, end: Offset) -> io::Result<Option<Header>> {
+#[derive(Clone, Copy)]
+struct StoredBatch {
+    header: Header,
+    /// It is neither corrupt nor compacted, so it is the same in every replica.
+    is_original: bool,
+}
+
+async fn last_batch_below(directory: &Path, end: Offset) -> io::Result<Option<StoredBatch>> {
     let mut segments = segment_files(directory).await?;
     segments.retain(|segment| segment.id.base < end);
     segments.sort_by_key(|segment| segment.id);
@@ -111,15 +126,24 @@ async fn last_batch_below(directory: &Path, end: Offset) -> io::Result<Option<He
     Ok(None)
 }
 
-/// Returns the header of a segment's last batch below `end`.
-async fn last_batch(file: &File, end: Offset) -> io::Result<Option<Header>> {
+/// Returns a segment's last batch below `end`.
+async fn last_batch(file: &File, end: Offset) -> io::Result<Option<StoredBatch>> {
     let (mut headers, mut position, mut last) = (Headers::new(file), 0, None);
     while let Some(header) = headers.at(position).await?
         && (0..end).contains(&header.base_offset)
         && header.end_offset() <= end
     {
+        last = (!header.is_hole()).then_some((header, position)).or(last);
         position += u64::from(header.len);
-        last = Some(header).filter(|header| !header.is_hole()).or(last);
     }
-    Ok(last)
+    let Some((header, position)) = last else {
+        return Ok(None);
+    };
+    let is_original = header.len <= MAX_CHECKED_BYTES
+        && !header.may_be_compacted()
+        && check_stored(&file.read_at(position, header.len as usize).await?).is_some();
+    Ok(Some(StoredBatch {
+        header,
+        is_original,
+    }))
 }

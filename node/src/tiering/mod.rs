@@ -154,11 +154,10 @@ impl Remote {
                 RemoteOp::Upload(plan) => upload::upload(&store, &plan, source, chunk_bytes)
                     .await
                     .map(RemoteDone::Uploaded),
-                // A replica that restarts compares only the leader epoch.
-                RemoteOp::Read(read) if matches!(id, RemoteId::Start(..)) => {
-                    let index = reader.index(&read.object).await?;
-                    Ok(RemoteDone::Records(index.placeholder(read.from)))
-                }
+                RemoteOp::Read(read) if matches!(id, RemoteId::Start(..)) => reader
+                    .read_for_comparison(&read)
+                    .await
+                    .map(RemoteDone::Records),
                 RemoteOp::Read(read) => reader.read(*read).await.map(RemoteDone::Records),
                 // Not from the cache, because the core takes a result for proof that the object exists.
                 RemoteOp::ReadCheckpoint(object) => {

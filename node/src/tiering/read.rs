@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_batches::{any_compressed, uncompressed};
+use highwater_core::records::Header;
 use highwater_core::remote::{
     Cause, FOOTER_LEN, ObjectIndex, RemoteError, RemoteObject, RemoteRead, RemoteRecords, index_len,
 };
@@ -74,11 +75,7 @@ impl Reader {
             Err(nothing) => return Ok(nothing),
         };
         let key = (Arc::from(&*read.object.key), number);
-        let cached = lock(&self.chunks).read(&key);
-        let slot = cached.unwrap_or_else(|| {
-            self.load(&index, key.clone(), 0);
-            lock(&self.chunks).read(&key).expect("it was just added")
-        });
+        let slot = self.chunk(&index, &key);
         if read.min_timestamp.is_none() {
             self.read_ahead(&index, (key.0, number + 1), read.next);
         }
@@ -91,10 +88,31 @@ impl Reader {
         Ok(records)
     }
 
-    pub(super) async fn index(
-        &self,
-        object: &RemoteObject,
-    ) -> Result<Arc<ObjectIndex>, RemoteError> {
+    /// Reads the batch with an offset, without read-ahead. Returns a placeholder if compaction has removed it.
+    pub(super) async fn read_for_comparison(
+        self: &Arc<Self>,
+        read: &RemoteRead,
+    ) -> Result<RemoteRecords, RemoteError> {
+        let index = self.index(&read.object).await?;
+        if let Ok(number) = index.find(read) {
+            let slot = self.chunk(&index, &(Arc::from(&*read.object.key), number));
+            let records = index.records(number, slot.wait().await.clone()?, read.from);
+            if Header::parse(&records.batches).is_some_and(|it| it.base_offset <= read.from) {
+                return Ok(records);
+            }
+        }
+        Ok(index.placeholder(read.from))
+    }
+
+    fn chunk(self: &Arc<Self>, index: &Arc<ObjectIndex>, key: &ChunkKey) -> Slot<Bytes> {
+        let cached = lock(&self.chunks).read(key);
+        cached.unwrap_or_else(|| {
+            self.load(index, key.clone(), 0);
+            lock(&self.chunks).read(key).expect("it was just added")
+        })
+    }
+
+    async fn index(&self, object: &RemoteObject) -> Result<Arc<ObjectIndex>, RemoteError> {
         let key = Arc::from(&*object.key);
         let cached = lock(&self.indexes).read(&key);
         if let Some(slot) = cached {

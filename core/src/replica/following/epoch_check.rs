@@ -13,7 +13,7 @@
 //! compares the batch itself. Until the last probe it appends nothing, and reports none of these batches as fsynced.
 //!
 //! The check is due after a restart, and when a replica outside the ISR gets a new leader, whose own epoch may be the corrupt one. A log
-//! of a recovered cluster also probes a last batch that is committed: see `hosting/forks.rs`.
+//! that may have been restored also probes a last batch that is committed: see `hosting/forks.rs`.
 
 use super::truncation::{NextStep, parting, truncate_to};
 use crate::error::{ErrorCode, Fault};
@@ -40,6 +40,8 @@ pub(in crate::replica) struct EpochCheck {
     pub(in crate::replica) has_rejoined: bool,
     /// The broker has run on another directory since this log was written, so a tail that the leader lacks may be acknowledged.
     pub(in crate::replica) was_put_back: bool,
+    /// An earlier process has written the log, so an operator may have replaced it.
+    pub(in crate::replica) predates_start: bool,
     /// `highwater recover` may have run since this log was written, whatever its epochs suggest.
     pub(in crate::replica) predates_join: bool,
 }
@@ -58,7 +60,7 @@ impl EpochCheck {
     /// Ends the check. A replica that appends needs none: it leads, or it had nothing to probe.
     pub(in crate::replica) fn finish(&mut self) {
         (self.step, self.unchecked_from, self.may_have_forked) = (Step::Done, None, false);
-        (self.was_put_back, self.predates_join) = (false, false);
+        (self.was_put_back, self.predates_start, self.predates_join) = (false, false, false);
     }
 
     /// Records that recovery has read the epochs from `covered` on from batch headers.
@@ -157,7 +159,15 @@ pub(super) fn check_epochs(
                 .last_batch()
                 .filter(|last| last.base_offset == offset);
             let differs = last.is_some_and(|last| last != LastBatch::of(leaders));
-            if differs && check.may_have_forked && !leaders.may_be_compacted() {
+            let is_recovered = (turn.image.partition(part.topic_id, part.partition))
+                .is_some_and(|placed| placed.was_recovered_since(0));
+            let may_be_corrupt_tail = !is_recovered
+                && offset >= hw
+                && log.epochs.iter().any(|(_, start)| start == offset);
+            if check.may_have_forked
+                && !may_be_corrupt_tail
+                && last.is_some_and(|last| last.contradicts(leaders))
+            {
                 let (leader_end, end) = (offset, log.end());
                 return Err(Fault::Overruled { leader_end, end });
             }

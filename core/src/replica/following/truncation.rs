@@ -113,6 +113,8 @@ fn check_cleanup(
 ) -> Result<(), Fault> {
     let elected = unclean_epoch(turn, part.topic_id, part.partition);
     let is_due = partition.epoch_check.may_have_forked
+        && (turn.image.partition(part.topic_id, part.partition))
+            .is_some_and(|placed| placed.was_recovered_since(0))
         && part.error_code == ErrorCode::None.code()
         && part.log_start >= 0;
     let Some(log) = partition

@@ -1,8 +1,9 @@
-//! Compares a log from before `highwater recover` with the recovered partition by its records.
+//! Compares a log that may have been restored with its partition by its records.
 //!
-//! A backup that has run uses the same leader epochs as its original, so epochs cannot tell their logs apart. Two logs that have forked
+//! A backup that has run uses the same leader epochs as its original, and so can two recoveries. Two logs that have forked
 //! differ at every later offset, so one batch is enough. A follower reads its last batch before it follows, and `epoch_check.rs` compares
-//! it with the leader's. The elected leader of a tiered partition compares the last offset that an object has too.
+//! it with the leader's. If only an object has it, `tiering/restart.rs` does. After a recovery, the elected leader of a tiered partition
+//! compares the last offset that an object has too.
 //!
 //! That leader waits while its store fails or is the wrong one. After any other failed read the replica goes on: corruption and lost
 //! objects have their own reports.
@@ -36,11 +37,12 @@ struct Comparison {
 }
 
 impl Partition {
-    /// Returns true for any log with records in a recovered cluster, because another recovery may have used this one's epochs too.
+    /// Returns true if the log's last record was written before this process started, or before a recovery.
     pub(super) fn may_have_forked(&self, turn: &Turn<'_>, placed: &PartitionImage) -> bool {
-        self.log().is_some_and(|log| log.last_epoch().is_some())
-            && placed.was_recovered_since(0)
-            && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+        let last_epoch = self.log().and_then(|log| log.last_epoch());
+        last_epoch.is_some_and(|epoch| {
+            self.epoch_check.predates_start || placed.was_recovered_since(epoch)
+        }) && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
     }
 
     /// Returns the offset whose batch must be read before this replica takes its role.

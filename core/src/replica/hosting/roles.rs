@@ -247,6 +247,7 @@ impl Replicas {
         let has_joined = bookmarks.iter().any(|it| it == Image::RECOVERED_BOOKMARK);
         for partition in self.table.iter_mut() {
             partition.epoch_check.was_put_back = was_put_back;
+            partition.epoch_check.predates_start = !bookmarks.is_empty();
             partition.epoch_check.predates_join = has_joined;
         }
         let (me, image) = (turn.me(), turn.image);

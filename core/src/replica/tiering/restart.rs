@@ -14,9 +14,9 @@ use crate::checkpoint::Checkpoint;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::FlushPolicy;
 use crate::effect::{Cut, Effect};
-use crate::ids::{Epoch, LogId, Offset};
+use crate::ids::{LogId, Offset};
 use crate::image::{Image, PartitionImage};
-use crate::log::Log;
+use crate::log::{LastBatch, Log};
 use crate::note::{Note, Notice};
 use crate::records::Header;
 use crate::recovery::Recovered;
@@ -37,6 +37,8 @@ pub(super) struct Restart {
     has_last_copy: bool,
     /// The committed local records below this offset have been compared with the uploaded ones.
     compared_end: Offset,
+    /// The last batch of a log that may be of another history has been compared too.
+    is_last_batch_compared: bool,
     /// A leader that lacked some of them has uploaded others in their place.
     has_diverged: bool,
     /// The inherited object that this leader continues ends within a transaction, or that is unknown.
@@ -49,6 +51,8 @@ enum Phase {
     Idle,
     /// The uploaded batch with this offset is being read, to compare its leader epoch.
     Comparing(Offset),
+    /// The same, to compare it with the log's last batch.
+    ComparingLast(LastBatch),
     /// The object that ends at this offset is being read, because the log has some of its records.
     Verifying(Offset),
     /// The checkpoint to restart with is being read.
@@ -77,15 +81,25 @@ impl Partition {
     }
 
     /// Returns the read that shows whether the last committed record was uploaded, unless the metadata does. If it was, so were all
-    /// before it.
-    fn next_comparison(&self, image: &Image) -> Option<RemoteRead> {
+    /// before it. Another history can have the same epochs, so the last batch of a log that may have forked is compared too.
+    fn next_comparison(&self, image: &Image) -> Option<(Phase, RemoteRead)> {
         let (log, remote) = (self.log()?, image.remote_log(self.topic_id, self.number)?);
+        let (restart, start) = (self.tier.as_ref()?.restart, log.start().max(remote.start()));
+        if let Some(last) = log.segments.last_batch()
+            && self.epoch_check.may_have_forked
+            && !restart.is_last_batch_compared
+            && (start..remote.end()).contains(&last.base_offset)
+        {
+            return Some((
+                Phase::ComparingLast(last),
+                self.plan_read_of_object(image, last.base_offset)?,
+            ));
+        }
         let last = self.hw().min(log.end()).min(remote.end()) - 1;
-        let compared_end = self.tier.as_ref()?.restart.compared_end;
-        let at = remote.find(last);
-        let is_due = last >= log.start().max(remote.start()).max(compared_end)
-            && log.epochs.at(last)? != remote.segments().get(at)?.last_epoch;
-        is_due.then(|| self.plan_read_of_object(image, last))?
+        let is_due = last >= start.max(restart.compared_end)
+            && log.epochs.at(last)? != remote.segments().get(remote.find(last))?.last_epoch;
+        let read = is_due.then(|| self.plan_read_of_object(image, last))??;
+        Some((Phase::Comparing(last), read))
     }
 
     /// Returns the read of the uploaded batch with this offset, even if the local log has it.
@@ -293,8 +307,8 @@ impl Tiering {
             return;
         };
         let start = start.unwrap_or_else(|| remote.end());
-        if let Some(read) = comparison {
-            tier.restart.phase = Phase::Comparing(read.from);
+        if let Some((phase, read)) = comparison {
+            tier.restart.phase = phase;
             let read = RemoteOp::Read(read.into());
             return turn.push(Effect::Remote(RemoteId::Start(id, start), read));
         }
@@ -345,12 +359,19 @@ impl Tiering {
             (_, Err(error)) if !is_lost => (restart.phase, failure) = (Phase::Failed, Some(error)),
             (Phase::Comparing(offset), result) => {
                 let own = partition.log().and_then(|log| log.epochs.at(offset));
-                let epochs = own.zip(uploaded_epoch(result, offset));
+                let epochs = own.zip(uploaded_batch(result, offset).map(|it| it.leader_epoch));
                 restart.compared_end = offset + 1;
                 restart.has_last_copy |= is_lost && partition.start() <= offset
                     || epochs.is_some_and(|(own, uploaded)| own != uploaded);
                 // Only corruption can make the local epoch the later one.
                 restart.has_diverged = epochs.is_some_and(|(own, uploaded)| own < uploaded);
+            }
+            (Phase::ComparingLast(last), result) => {
+                // With another epoch, it is an ordinary uncommitted tail, or the next comparison finds it.
+                let epoch = partition.log().and_then(Log::last_epoch);
+                restart.is_last_batch_compared = true;
+                restart.has_last_copy |= uploaded_batch(result, last.base_offset)
+                    .is_some_and(|it| Some(it.leader_epoch) == epoch && last.contradicts(&it));
             }
             (Phase::Verifying(end), _) => {
                 restart.checked_end = end;
@@ -381,7 +402,8 @@ impl Tiering {
         result: RemoteResult,
     ) -> bool {
         let tier = table.get(id).and_then(|partition| partition.tier.as_ref());
-        if let Some(Phase::Comparing(_) | Phase::Verifying(_)) = tier.map(|tier| tier.restart.phase)
+        if let Some(Phase::Comparing(_) | Phase::ComparingLast(_) | Phase::Verifying(_)) =
+            tier.map(|tier| tier.restart.phase)
         {
             return self.on_dropped_object(turn, table, (id, start), result);
         }
@@ -449,8 +471,8 @@ impl Tiering {
     }
 }
 
-/// Returns the leader epoch of the batch with `offset`, which may be a [placeholder](crate::remote::ObjectIndex::placeholder).
-fn uploaded_epoch(result: RemoteResult, offset: Offset) -> Option<Epoch> {
+/// Returns the header of the batch with `offset`, which may be a [placeholder](crate::remote::ObjectIndex::placeholder).
+fn uploaded_batch(result: RemoteResult, offset: Offset) -> Option<Header> {
     let Ok(RemoteDone::Records(records)) = result else {
         return None;
     };
@@ -458,7 +480,7 @@ fn uploaded_epoch(result: RemoteResult, offset: Offset) -> Option<Epoch> {
     loop {
         let header = Header::parse(bytes)?;
         if header.end_offset() > offset {
-            return (header.base_offset <= offset).then_some(header.leader_epoch);
+            return (header.base_offset <= offset).then_some(header);
         }
         bytes = bytes.get(header.len as usize..)?;
     }
