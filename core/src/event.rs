@@ -239,8 +239,8 @@ pub struct QuarantinedLog {
     pub epoch: Epoch,
     /// The commit point of a damaged directory, if its records end before that.
     pub missing_end: Option<Offset>,
-    /// For a stray directory or an operator's copy: the greatest timestamp of the record's batch. A restored cluster reuses epochs.
-    pub timestamp: Option<i64>,
+    /// The checksum of the record's batch, unless that is corrupt or compacted. A restored cluster reuses epochs.
+    pub crc: Option<u32>,
     /// For an operator's copy: the [bookmarks](crate::metadata::Image::bookmark) that were copied with it.
     pub bookmarks: Option<Vec<String>>,
 }

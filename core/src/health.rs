@@ -68,7 +68,7 @@ pub const LATER_METADATA: &str = "__cluster_metadata-0/metadata-rolled-back";
 
 /// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
 /// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`.
-/// The epoch is -1 if the directory has lost that record. A further field can have the greatest timestamp of its batch. Unstable.
+/// The epoch is -1 if the directory has lost that record. A further field can have the checksum of its batch. Unstable.
 #[doc(hidden)]
 pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 
@@ -303,13 +303,13 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
     let remote = image.remote_log(*topic_id, *partition);
     let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(&offset));
     let tier = if is_remote { 'r' } else { 'l' };
-    let time = log
-        .timestamp
+    let crc = log
+        .crc
         .filter(|_| !is_overruled)
-        .map(|ms| format!(":{ms}"))
+        .map(|crc| format!(":{crc}"))
         .unwrap_or_default();
     Some(format!(
-        "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}{time}"
+        "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}{crc}"
     ))
 }
 

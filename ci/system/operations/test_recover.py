@@ -677,8 +677,8 @@ def test_a_recovery_does_not_excuse_a_damaged_directory_with_later_records(binar
         node.close()
 
 
-@pytest.mark.parametrize("is_tiered", [False, True])
-def test_a_partition_directory_of_another_history_is_quarantined_without_a_recovery(binary, tmp_path, is_tiered):
+@pytest.mark.parametrize(("is_tiered", "later"), [(False, []), (True, []), (True, ["later"])])
+def test_a_partition_directory_of_another_history_is_quarantined_without_a_recovery(binary, tmp_path, is_tiered, later):
     cluster = Cluster(binary, tmp_path, remote_log_storage_url=f"file://{tmp_path}/store", remote_log_manager_task_interval_ms=100).start()
     try:
         create(cluster, "t", 1, 3, remote_storage_enable=str(is_tiered).lower())
@@ -693,7 +693,7 @@ def test_a_partition_directory_of_another_history_is_quarantined_without_a_recov
         follower.stop()
         shutil.copy(follower.data / "other-0" / segment, follower.data / "t-0")
         if is_tiered:
-            produce(leader, "t", ["later"])
+            produce(leader, "t", later)
             subprocess.check_call([binary, "configs", "set", "topic", "t", "local.retention.ms=1", "--timeout", "60", "-b", leader.address])
             eventually("it is only in the store", lambda: not (leader.data / "t-0" / segment).exists())
         follower.start()
@@ -701,3 +701,23 @@ def test_a_partition_directory_of_another_history_is_quarantined_without_a_recov
         assert any(b"earlier" in it.read_bytes() for it in follower.data.glob("t-0.*-overruled/*.log"))
     finally:
         cluster.kill()
+
+
+def test_health_fails_once_for_a_log_that_was_written_after_the_restored_backup(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port())
+    try:
+        create(node.start(), "t")
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "backup", ignore=shutil.ignore_patterns("t-0"))
+        produce(node.start(), "t", ["later"])
+        node.stop()
+        (node.data / "t-0").rename(tmp_path / "backup" / "t-0")
+        shutil.rmtree(node.data)
+        (tmp_path / "backup").rename(node.data)
+        node.start()
+        eventually("health fails", lambda: "unrecovered replicas" in health(node))
+        (node.data / "t-0-rolled-back").unlink()
+        node.stop()
+        assert values(node.start(), 1) == ["later"] and not (node.data / "t-0-rolled-back").exists()
+    finally:
+        node.close()

@@ -182,6 +182,32 @@ impl Image {
             && matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if !self.descends_from(at))
     }
 
+    /// As [`Self::lacks_bookmark`], but false for one that may precede the runs that the image remembers. Unstable.
+    #[doc(hidden)]
+    pub fn lacks_recent_bookmark(&self, bookmark: &str) -> bool {
+        // Each run has at least one entry.
+        let is_recent = |at: Position| at.index.0.saturating_add(MAX_RUNS as u64) > self.index.0;
+        self.lacks_bookmark(bookmark)
+            && (self.lineage.earlier.len() < MAX_RUNS
+                || matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if is_recent(at)))
+    }
+
+    /// Returns an image with only what bookmarks need. Unstable.
+    #[doc(hidden)]
+    pub fn history(&self) -> Self {
+        let (latest, earlier) = (self.lineage.latest, Arc::clone(&self.lineage.earlier));
+        Self {
+            cluster_id: self.cluster_id,
+            index: self.index,
+            lineage: Lineage {
+                latest,
+                earlier,
+                ..Lineage::default()
+            },
+            ..Self::default()
+        }
+    }
+
     /// Returns the history markers among these keys, unless they and this image can all belong to one history. Unstable.
     #[doc(hidden)]
     pub fn fork_among<'a>(&self, keys: impl Iterator<Item = &'a str>) -> Option<Fork> {

@@ -110,6 +110,9 @@ impl Shard {
                 match op {
                     SegmentOp::Remove { .. } => self.counts.on_log_removed(log),
                     SegmentOp::Open { .. } | SegmentOp::Refill { .. } => {
+                        self.storage
+                            .history()
+                            .begin(self.node.image(), &self.own.bookmark.earlier);
                         self.own.bookmark.advance(self.node.image());
                     }
                     _ => {}

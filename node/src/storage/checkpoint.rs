@@ -19,6 +19,7 @@ use highwater_core::recovery::{last_segment, log_start};
 use highwater_core::{Lack, Offset, SegmentId, Time};
 use tokio::sync::{Notify, oneshot};
 
+use super::history::History;
 use super::log_files::LogFiles;
 use super::{InUse, lack, replace, rollback, start_file};
 use crate::io::disk::{self, File, Open};
@@ -45,6 +46,7 @@ const PARALLEL: usize = 16;
 #[derive(Clone, Debug)]
 pub(crate) struct Checkpoints {
     works: Pool,
+    history: History,
     work: Arc<Mutex<Work>>,
     /// Told when there is something to write.
     wake: Arc<Notify>,
@@ -238,9 +240,10 @@ impl Next {
 }
 
 impl Checkpoints {
-    pub(super) fn start(works: Pool) -> Self {
+    pub(super) fn start(works: Pool, history: History) -> Self {
         let this = Self {
             works,
+            history,
             work: Arc::default(),
             wake: Arc::default(),
             idle: Arc::default(),
@@ -270,7 +273,7 @@ impl Checkpoints {
                     {
                         tracing::warn!(event = "commit_point_write_failed", %error, "failed to write the high watermark to disk");
                     } else {
-                        rollback::on_commit_point(&in_use.files, committed).await;
+                        rollback::on_commit_point(&in_use.files, committed, &self.history).await;
                     }
                 }
                 Next::Nothing(due) => tokio::select! {

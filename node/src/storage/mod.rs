@@ -24,6 +24,7 @@ mod exhaustion;
 mod files;
 mod folders;
 mod free_space;
+mod history;
 pub(crate) mod incarnations;
 mod journal;
 mod lifecycle;
@@ -145,17 +146,22 @@ impl Storage {
         let background = Pool::for_disk("folders", 1);
         let io_threads = Pool::for_disk("io", options.io_threads);
         let (data, piece) = (&options.data, options.recovery_piece_bytes);
+        let opener = Opener::new(data, piece, background.clone(), completions.clone());
         Self {
             logs: LogTable::new(data),
             directory: DataDirectory::new(&options, &background, &completions),
             writer: Writer::new(io_threads, options.open_files, &completions),
             files: OpenFiles::new(options.open_files),
-            opener: Opener::new(data, piece, background.clone(), completions.clone()),
-            checkpoints: Checkpoints::start(background),
+            checkpoints: Checkpoints::start(background, opener.history.clone()),
+            opener,
             decompression: Arc::new(Semaphore::new(1)),
             completions,
             options,
         }
+    }
+
+    pub(crate) fn history(&self) -> &history::History {
+        &self.opener.history
     }
 
     /// Replays the journal that an earlier run has left. Must be called before a log is opened.

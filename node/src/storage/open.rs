@@ -21,6 +21,7 @@ use super::folders::{
     Turn, Turns, claim, is_claimed, is_own_name, is_put_back, is_unused, mark_unrecovered,
     set_aside, set_stray_aside,
 };
+use super::history::History;
 use super::journal::Unreplayed;
 use super::log_files::LogFiles;
 use super::recover::{Opened, OpenedFolder, begin_anew, recover};
@@ -48,6 +49,7 @@ pub(crate) struct Opener {
     startup_threads: Pool,
     turns: Turns,
     pub(super) backlog: Backlog,
+    pub(super) history: History,
     /// Set once the names of the directories that the start has found are durable.
     found_synced: Arc<OnceCell<()>>,
     openings: Arc<Semaphore>,
@@ -91,6 +93,7 @@ impl Opener {
             startup_threads: Pool::default(),
             turns: Turns::default(),
             backlog: Backlog::default(),
+            history: History::default(),
             found_synced: Arc::default(),
             openings: Arc::new(Semaphore::new(PARALLEL)),
             removals: Arc::new(Semaphore::new(PARALLEL)),
@@ -161,7 +164,7 @@ impl Opener {
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (completions, mut turn) = (self.completions.clone(), self.turns.next(&directory));
         let (piece, unreplayed) = (self.piece, self.unreplayed.clone());
-        let found_synced = Arc::clone(&self.found_synced);
+        let (found_synced, history) = (Arc::clone(&self.found_synced), self.history.clone());
         let (threads, watcher) = (self.startup_threads.clone(), self.quarantines.clone());
         let open = async move {
             // A retry may outlast the start, and the threads end with their last handle.
@@ -193,7 +196,9 @@ impl Opener {
                 let end = log.recovered.segments.end();
                 let checked =
                     Box::pin(super::rollback::check(&data, &directory, topic_id, end)).await;
-                if checked.is_err() || log.lacks_marker {
+                let is_unmarked =
+                    end > 0 && Box::pin(history.check(&data, &directory)).await.is_err();
+                if checked.is_err() || is_unmarked || log.lacks_marker {
                     let _ = watcher.send(Quarantine::Unmarked(directory.clone()));
                 }
             }

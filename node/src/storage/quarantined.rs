@@ -68,9 +68,9 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
     let (offset, epoch) = last.map_or((-1, -1), |last| {
         (last.header.last_offset(), last.header.leader_epoch)
     });
-    let timestamp = last
+    let crc = last
         .filter(|last| last.is_original)
-        .map(|last| last.header.max_timestamp);
+        .map(|last| last.header.crc);
     let missing_end = (name.ends_with(DAMAGED) && offset + 1 < committed).then_some(committed);
     Ok(
         (offset >= 0 || missing_end.is_some()).then(|| QuarantinedLog {
@@ -80,7 +80,7 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
             offset,
             epoch,
             missing_end,
-            timestamp,
+            crc,
             bookmarks: None,
         }),
     )

@@ -10,16 +10,18 @@ use highwater_core::wire::Uuid;
 
 use super::checkpoint::{read_mark_file, write_mark};
 use super::folders::{Owner, held, owner};
+use super::history::History;
 use super::log_files::LogFiles;
 use super::unrecovered::Loss;
 use crate::io::disk::Open;
 
-/// Repeats a log's commit point. After a failure the earlier one is still true.
-pub(super) async fn on_commit_point(log: &LogFiles, committed: Offset) {
+/// Repeats a log's commit point, and records its history the first time. After a failure the earlier one is still true.
+pub(super) async fn on_commit_point(log: &LogFiles, committed: Offset, history: &History) {
     if log.held.get().is_none()
         && let Some(path) = held_file(&log.directory).await
     {
         let _ = log.held.set(path);
+        history.record(&log.directory).await;
     }
     if let Some(path) = log.held.get() {
         let _ = write_mark(path, Open::Write, committed).await;

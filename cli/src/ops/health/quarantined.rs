@@ -30,7 +30,7 @@ struct Directory<'a> {
     offset: Offset,
     epoch: i32,
     is_remote: bool,
-    timestamp: Option<i64>,
+    crc: Option<u32>,
 }
 
 /// Returns them as `DIRECTORY@BROKER`, and whether it has checked all `reported` ones.
@@ -72,7 +72,7 @@ impl<'a> Directory<'a> {
             offset,
             epoch,
             tier,
-            ref timestamp @ ..,
+            ref crc @ ..,
             broker,
         ] = fields[..]
         else {
@@ -90,7 +90,7 @@ impl<'a> Directory<'a> {
             offset: offset.parse().ok()?,
             epoch: epoch.parse().ok()?,
             is_remote: tier == "r",
-            timestamp: timestamp.first().and_then(|ms| ms.parse().ok()),
+            crc: crc.first().and_then(|crc| crc.parse().ok()),
         })
     }
 
@@ -129,7 +129,7 @@ impl<'a> Directory<'a> {
         let has_offset = (end.error_code == 0).then_some(
             (!is_known || end.leader_epoch == self.epoch) && end.end_offset > self.offset,
         )?;
-        if !has_offset || self.timestamp.is_none() {
+        if !has_offset || self.crc.is_none() {
             return Some(has_offset);
         }
         let read =
@@ -146,10 +146,10 @@ impl<'a> Directory<'a> {
 
     /// Returns false if the leader's batch at the record's offset is another one than the directory's.
     fn may_be(&self, batch: &Header) -> bool {
-        self.timestamp.is_none_or(|ms| {
+        self.crc.is_none_or(|crc| {
             batch.may_be_compacted()
                 || batch.base_offset > self.offset
-                || (batch.last_offset(), batch.max_timestamp) == (self.offset, ms)
+                || (batch.last_offset(), batch.crc) == (self.offset, crc)
         })
     }
 }

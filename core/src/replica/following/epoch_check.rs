@@ -149,6 +149,7 @@ pub(super) fn check_epochs(
     let is_electable = is_electable(turn, partition);
     let mut headers = part.batches.iter().map(Batch::header);
     let probed = headers.find(|one| (one.base_offset..one.end_offset()).contains(&offset));
+    let mut may_be_fork = false;
     let differs_from = match (part.diverging, probed) {
         (Some((epoch, end)), _) => Some(parting(log, hw, epoch, end).min(offset)),
         (None, Some(leaders)) => {
@@ -164,16 +165,23 @@ pub(super) fn check_epochs(
             let may_be_corrupt_tail = !is_recovered
                 && offset >= hw
                 && log.epochs.iter().any(|(_, start)| start == offset);
-            if check.may_have_forked
-                && !may_be_corrupt_tail
-                && last.is_some_and(|last| last.contradicts(leaders))
-            {
+            may_be_fork =
+                check.may_have_forked && last.is_some_and(|last| last.contradicts(leaders));
+            if may_be_fork && !may_be_corrupt_tail {
                 let (leader_end, end) = (offset, log.end());
                 return Err(Fault::Overruled { leader_end, end });
             }
             let has_other_records = differs && !may_differ;
             let has_other_epoch = log.epochs.at(offset) != Some(leaders.leader_epoch);
             (has_other_records || has_other_epoch).then_some(offset)
+        }
+        // The leader has uploaded all of this log, and the restart compares its last batch with the object's.
+        (None, None)
+            if part.error_code == ErrorCode::OffsetMovedToTieredStorage.code()
+                && check.may_have_forked
+                && log.end() <= part.log_start =>
+        {
+            return Ok(Some(NextStep::RestartAfterRemote));
         }
         // The leader has deleted the batch, or its copy is corrupt.
         (None, None) if is_error || part.damaged => None,
@@ -184,8 +192,10 @@ pub(super) fn check_epochs(
     match differs_from {
         None => partition.end_probe(),
         Some(to) if to >= hw && !is_electable => {
-            // The leader has accepted the batches before it, which it may have compacted too.
-            if to == offset {
+            if may_be_fork {
+                partition.epoch_check.restart(true);
+            } else if to == offset {
+                // The leader has accepted the batches before it, which it may have compacted too.
                 partition.end_probe();
             }
             truncate_to(turn, partition, to)?;

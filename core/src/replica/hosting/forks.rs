@@ -1,7 +1,7 @@
 //! Compares a log that may have been restored with its partition by its records.
 //!
 //! A backup that has run uses the same leader epochs as its original, and so can two recoveries. Two logs that have forked
-//! differ at every later offset, so one batch is enough. A follower reads its last batch before it follows, and `epoch_check.rs` compares
+//! differ at almost every later offset, so one batch is compared. A follower reads its last batch before it follows, and `epoch_check.rs` compares
 //! it with the leader's. If only an object has it, `tiering/restart.rs` does. After a recovery, the elected leader of a tiered partition
 //! compares the last offset that an object has too.
 //!

@@ -1,0 +1,88 @@
+//! Detects a log that was written under metadata that the cluster lacks, as after a restore that has kept one partition's directory.
+//!
+//! Both histories use the same offsets and leader epochs, and can even have equal batches. So each log has a
+//! [bookmark](Image::bookmark) of the last process that has committed records to it.
+
+use std::io::{self, IoSlice};
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use highwater_core::metadata::Image;
+use highwater_core::records::crc;
+
+use super::unrecovered::Loss;
+use crate::io::disk::{self, File, Open};
+
+const FILE: &str = "highwater.bookmark";
+
+/// The metadata's history when this process opened its first log.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct History(Arc<OnceLock<Option<Image>>>);
+
+impl History {
+    /// Only the first call counts. If the metadata lacks one of the data directory's `bookmarks`, the whole node has its own report.
+    pub(crate) fn begin(&self, image: &Image, bookmarks: &[String]) {
+        self.0.get_or_init(|| {
+            let is_current = !bookmarks.iter().any(|it| image.lacks_bookmark(it));
+            is_current.then(|| image.history())
+        });
+    }
+
+    fn image(&self) -> Option<&Image> {
+        self.0.get()?.as_ref()
+    }
+
+    /// Writes a log's bookmark without an fsync, because a missing, earlier or incomplete one causes no false report.
+    pub(super) async fn record(&self, directory: &Path) {
+        if let Some(bookmark) = self.image().and_then(Image::bookmark)
+            && let Ok(file) = File::open(&directory.join(FILE), Open::Create).await
+        {
+            let _ = file
+                .write_at(0, &[IoSlice::new(line(&bookmark).as_bytes())])
+                .await;
+        }
+    }
+
+    /// Reports a log of another history, once. Fails if the marker could not be written.
+    pub(super) async fn check(&self, data: &Path, folder: &str) -> io::Result<()> {
+        let directory = data.join(folder);
+        let bytes = disk::read_file(&directory.join(FILE))
+            .await
+            .unwrap_or_default();
+        if let Some((image, bookmark)) = self.image().zip(parse(&bytes))
+            && image.lacks_recent_bookmark(bookmark)
+        {
+            tracing::error!(
+                event = "log_history_unknown",
+                folder,
+                "the log was written under metadata that the cluster lacks, so its replicas may differ; see docs/operations.md#rolled-back-logs"
+            );
+            Loss::RolledBack.mark(data, folder).await?;
+            self.record(&directory).await;
+        }
+        Ok(())
+    }
+}
+
+fn line(bookmark: &str) -> String {
+    format!("{bookmark} {:08x}\n", crc(bookmark.as_bytes()))
+}
+
+/// The rest of a longer, earlier line may follow.
+fn parse(bytes: &[u8]) -> Option<&str> {
+    let text = str::from_utf8(bytes).ok()?;
+    let (bookmark, _) = text.split_once(' ')?;
+    text.starts_with(&line(bookmark)).then_some(bookmark)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_intact_bookmark_counts() {
+        let text = line("a/markers/history.4.1.4") + "rest\n";
+        assert_eq!(parse(text.as_bytes()), Some("a/markers/history.4.1.4"));
+        assert_eq!(parse(text.replace(".1.", ".3.").as_bytes()), None);
+    }
+}
