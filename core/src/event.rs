@@ -243,4 +243,6 @@ pub struct QuarantinedLog {
     pub crc: Option<u32>,
     /// For an operator's copy: the [bookmarks](crate::metadata::Image::bookmark) that were copied with it.
     pub bookmarks: Option<Vec<String>>,
+    /// The bookmark in the directory itself.
+    pub own_bookmark: Option<String>,
 }

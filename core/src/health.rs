@@ -178,8 +178,13 @@ pub(crate) fn report(
                 turn.later_metadata_nodes()
                     .map(|id| format!("{LATER_METADATA}@{id}")),
             );
-            let later =
-                (evidence.comparable.iter()).filter(|log| may_be_of_lost_partition(image, log));
+            let later = (evidence.comparable.iter()).filter(|log| {
+                may_be_of_lost_partition(image, log)
+                    || log
+                        .own_bookmark
+                        .as_ref()
+                        .is_some_and(|it| image.is_foreign_bookmark(it))
+            });
             let names = (evidence.unrecovered.iter())
                 .chain(later.map(|log| &log.name))
                 .map(ToString::to_string);

@@ -703,21 +703,46 @@ def test_a_partition_directory_of_another_history_is_quarantined_without_a_recov
         cluster.kill()
 
 
-def test_health_fails_once_for_a_log_that_was_written_after_the_restored_backup(binary, tmp_path):
-    node = Node(binary, tmp_path / "node", steady_port())
+@pytest.mark.parametrize("is_recovered", [False, True])
+def test_health_fails_once_for_a_log_that_was_written_after_the_restored_backup(binary, tmp_path, is_recovered):
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1})
     try:
         create(node.start(), "t")
         node.stop()
         shutil.copytree(node.data, tmp_path / "backup", ignore=shutil.ignore_patterns("t-0"))
         produce(node.start(), "t", ["later"])
         node.stop()
+        shutil.copytree(node.data / "t-0", tmp_path / "t-0.bak")
         (node.data / "t-0").rename(tmp_path / "backup" / "t-0")
         shutil.rmtree(node.data)
         (tmp_path / "backup").rename(node.data)
+        if is_recovered:
+            recover(node)
         node.start()
         eventually("health fails", lambda: "unrecovered replicas" in health(node))
         (node.data / "t-0-rolled-back").unlink()
         node.stop()
+        (tmp_path / "t-0.bak").rename(node.data / "t-0.bak")
         assert values(node.start(), 1) == ["later"] and not (node.data / "t-0-rolled-back").exists()
+        eventually("health fails for the copy", lambda: "unrecovered replicas" in health(node))
+    finally:
+        node.close()
+
+
+def test_health_fails_for_a_longer_log_from_before_a_recovery(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1})
+    try:
+        create(node.start(), "t")
+        create(node, "other")
+        produce(node, "other", ["one", "two"])
+        node.stop()
+        recover(node)
+        produce(node.start(), "t", ["new"])
+        node.stop()
+        for name in f"{0:020}.log", "highwater.checkpoint", "highwater.committed":
+            shutil.copy(node.data / "other-0" / name, node.data / "t-0")
+        node.start()
+        eventually("health fails", lambda: "unrecovered replicas" in health(node))
+        assert "log_directory_outdated" in node.said()
     finally:
         node.close()

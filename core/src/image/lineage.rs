@@ -182,16 +182,6 @@ impl Image {
             && matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if !self.descends_from(at))
     }
 
-    /// As [`Self::lacks_bookmark`], but false for one that may precede the runs that the image remembers. Unstable.
-    #[doc(hidden)]
-    pub fn lacks_recent_bookmark(&self, bookmark: &str) -> bool {
-        // Each run has at least one entry.
-        let is_recent = |at: Position| at.index.0.saturating_add(MAX_RUNS as u64) > self.index.0;
-        self.lacks_bookmark(bookmark)
-            && (self.lineage.earlier.len() < MAX_RUNS
-                || matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if is_recent(at)))
-    }
-
     /// Returns an image with only what bookmarks need. Unstable.
     #[doc(hidden)]
     pub fn history(&self) -> Self {
@@ -202,6 +192,7 @@ impl Image {
             lineage: Lineage {
                 latest,
                 earlier,
+                recovery_point: self.lineage.recovery_point.clone(),
                 ..Lineage::default()
             },
             ..Self::default()

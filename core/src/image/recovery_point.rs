@@ -10,7 +10,7 @@ use super::lineage::{CommandId, MAX_RUNS};
 use super::state::Image;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::ids::{BrokerId, MetaIndex};
-use crate::remote::Marker;
+use crate::remote::{Marker, Position};
 use crate::wire::live::LaterMetadataRecord;
 use crate::wire::{Str, Uuid};
 
@@ -89,6 +89,17 @@ impl Image {
             return false;
         };
         !(self.all_runs().iter()).any(|&(boot, last)| boot == at.boot && at.sequence <= last)
+    }
+
+    /// As [`Self::has_never_passed`], but false for a bookmark that may precede the history that the image remembers. Unstable.
+    #[doc(hidden)]
+    pub fn is_foreign_bookmark(&self, bookmark: &str) -> bool {
+        // Each run has at least one entry.
+        let is_recent = |at: Position| at.index.0.saturating_add(MAX_RUNS as u64) > self.index.0;
+        self.has_never_passed(bookmark)
+            && (self.has_recovery_point() || self.lacks_bookmark(bookmark))
+            && (self.all_runs().len() < MAX_RUNS
+                || matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if is_recent(at)))
     }
 
     pub(super) fn apply_later_metadata(&mut self, record: &LaterMetadataRecord) {

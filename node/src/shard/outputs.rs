@@ -106,6 +106,11 @@ impl Shard {
                 let start = log_start(checkpoint.clone()).filter(|start| Some(*start) > stored);
                 self.storage.trim(log, checkpoint, gone, start);
             }
+            Effect::Segment(log, SegmentOp::Mark(committed)) => {
+                let epoch =
+                    (self.node.partition(log)).and_then(|it| it.log()?.epochs.at(committed - 1));
+                self.storage.mark(log, committed, epoch);
+            }
             Effect::Segment(log, op) => {
                 match op {
                     SegmentOp::Remove { .. } => self.counts.on_log_removed(log),

@@ -21,6 +21,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::history::History;
 use super::log_files::LogFiles;
+use super::rollback::CommitPoint;
 use super::{InUse, lack, replace, rollback, start_file};
 use crate::io::disk::{self, File, Open};
 use crate::io::task;
@@ -32,9 +33,6 @@ pub(crate) const FILE: &str = "highwater.checkpoint";
 
 /// The name of a log's mark.
 pub(super) const MARK: &str = "highwater.committed";
-
-/// A mark: the CRC-32C of its number, and the number.
-const MARK_LEN: usize = 12;
 
 /// How often the marks of logs are written (Kafka's `replica.high.watermark.checkpoint.interval.ms`, which is 5 s there).
 const MARK_EVERY: Duration = Duration::from_secs(1);
@@ -162,7 +160,7 @@ struct Work {
     /// a log that was cut, or that follows in the folder, may have others of these names.
     left: BTreeMap<PathBuf, (Arc<LogFiles>, Vec<SegmentId>)>,
     /// The latest unwritten commit point of each log directory. Every commit updates it, and strings compare faster than paths.
-    marks: BTreeMap<OsString, (Offset, InUse)>,
+    marks: BTreeMap<OsString, (CommitPoint, InUse)>,
     /// The directory that the present pass over `marks` has reached.
     last_marked: OsString,
     /// When marks may be written again.
@@ -188,7 +186,7 @@ impl Work {
 
     /// Takes the next waiting commit point whose directory is not being written to. A pass takes each directory once, because commits can
     /// arrive faster than they are written.
-    fn take_mark(&mut self, now: Time) -> Option<(PathBuf, (Offset, InUse))> {
+    fn take_mark(&mut self, now: Time) -> Option<(PathBuf, (CommitPoint, InUse))> {
         let later = (self.marks)
             .range::<OsString, _>((Bound::Excluded(&self.last_marked), Bound::Unbounded));
         let mut directories = later.chain(&self.marks).map(|(directory, _)| directory);
@@ -224,7 +222,7 @@ impl Work {
 /// What is to be written next.
 enum Next {
     Checkpoint(PathBuf, Waiting),
-    Mark(PathBuf, (Offset, InUse)),
+    Mark(PathBuf, (CommitPoint, InUse)),
     /// Nothing before this instant.
     Nothing(Option<Time>),
 }
@@ -268,8 +266,12 @@ impl Checkpoints {
                 }
                 // Without it a restart knows less of what may not be missing.
                 Next::Mark(folder, (committed, in_use)) => {
-                    if let Err(error) =
-                        write_mark(&folder.join(MARK), Open::Create, committed).await
+                    if let Err(error) = write_checked(
+                        &folder.join(MARK),
+                        Open::Create,
+                        &committed.offset.to_be_bytes(),
+                    )
+                    .await
                     {
                         tracing::warn!(event = "commit_point_write_failed", %error, "failed to write the high watermark to disk");
                     } else {
@@ -339,7 +341,7 @@ impl Checkpoints {
     }
 
     /// Writes the mark once in a while.
-    pub(super) fn mark(&self, log: &Arc<LogFiles>, committed: Offset) {
+    pub(super) fn mark(&self, log: &Arc<LogFiles>, committed: CommitPoint) {
         let mut work = self.work();
         match work.marks.get_mut(log.directory.as_os_str()) {
             Some((waiting, in_use)) if Arc::ptr_eq(&in_use.files, log) => *waiting = committed,
@@ -402,32 +404,31 @@ impl Checkpoints {
     }
 }
 
-pub(super) async fn write_mark(path: &Path, how: Open, committed: Offset) -> io::Result<File> {
-    let number = committed.to_be_bytes();
-    let crc = highwater_core::records::crc(&number).to_be_bytes();
+/// Overwrites a file with the CRC-32C of `bytes`, and those.
+pub(super) async fn write_checked(path: &Path, how: Open, bytes: &[u8]) -> io::Result<File> {
+    let crc = highwater_core::records::crc(bytes).to_be_bytes();
     let file = File::open(path, how).await?;
-    let parts = [IoSlice::new(&crc), IoSlice::new(&number)];
+    let parts = [IoSlice::new(&crc), IoSlice::new(bytes)];
     file.write_at(0, &parts).await?;
     Ok(file)
 }
 
 /// The mark in a log's folder, if there is one. One that was torn is none.
 pub(super) async fn read_mark(folder: &Path) -> io::Result<Option<Offset>> {
-    read_mark_file(&folder.join(MARK)).await
+    Ok(read_checked(&folder.join(MARK))
+        .await?
+        .and_then(|mut bytes| bytes.try_get_i64().ok()))
 }
 
-pub(super) async fn read_mark_file(path: &Path) -> io::Result<Option<Offset>> {
+/// Returns what [`write_checked`] has written, unless it is missing or corrupt.
+pub(super) async fn read_checked(path: &Path) -> io::Result<Option<Bytes>> {
     let mut bytes = match disk::read_file(path).await {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),
     };
-    if bytes.len() != MARK_LEN {
-        return Ok(None);
-    }
-    let crc = bytes.get_u32();
-    let whole = highwater_core::records::crc(&bytes) == crc;
-    Ok(whole.then(|| bytes.get_i64()))
+    let crc = bytes.try_get_u32().ok();
+    Ok((crc == Some(highwater_core::records::crc(&bytes))).then_some(bytes))
 }
 
 /// Takes the mark back: what it vouches for is to be cut, once the folder is synced.
@@ -446,9 +447,11 @@ mod tests {
                 Work::default(),
                 Arc::new(LogFiles::new(highwater_core::LogId(0), PathBuf::new())),
             );
-            work.marks.insert("z-0".into(), (1, log.hold()));
+            work.marks
+                .insert("z-0".into(), (CommitPoint::default(), log.hold()));
             for (expected, has_ended) in [("a-0", false), ("z-0", true)] {
-                work.marks.insert("a-0".into(), (1, log.hold()));
+                work.marks
+                    .insert("a-0".into(), (CommitPoint::default(), log.hold()));
                 assert_eq!(work.take_mark(mono()).unwrap().0, Path::new(expected));
                 assert_eq!(work.marks_due.is_some(), has_ended);
             }

@@ -17,24 +17,35 @@ const FILE: &str = "highwater.bookmark";
 
 /// The metadata's history when this process opened its first log.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct History(Arc<OnceLock<Option<Image>>>);
+pub(crate) struct History(Arc<OnceLock<Option<Known>>>);
+
+#[derive(Debug)]
+struct Known {
+    image: Image,
+    /// The data directory's bookmarks that a recovery has left out. The report of later metadata covers those clusters' logs.
+    left_out: Vec<String>,
+}
 
 impl History {
     /// Only the first call counts. If the metadata lacks one of the data directory's `bookmarks`, the whole node has its own report.
     pub(crate) fn begin(&self, image: &Image, bookmarks: &[String]) {
         self.0.get_or_init(|| {
             let is_current = !bookmarks.iter().any(|it| image.lacks_bookmark(it));
-            is_current.then(|| image.history())
+            let left_out = bookmarks.iter().filter(|it| image.has_never_passed(it));
+            is_current.then(|| Known {
+                image: image.history(),
+                left_out: left_out.cloned().collect(),
+            })
         });
     }
 
-    fn image(&self) -> Option<&Image> {
+    fn known(&self) -> Option<&Known> {
         self.0.get()?.as_ref()
     }
 
     /// Writes a log's bookmark without an fsync, because a missing, earlier or incomplete one causes no false report.
     pub(super) async fn record(&self, directory: &Path) {
-        if let Some(bookmark) = self.image().and_then(Image::bookmark)
+        if let Some(bookmark) = self.known().and_then(|it| it.image.bookmark())
             && let Ok(file) = File::open(&directory.join(FILE), Open::Create).await
         {
             let _ = file
@@ -46,22 +57,28 @@ impl History {
     /// Reports a log of another history, once. Fails if the marker could not be written.
     pub(super) async fn check(&self, data: &Path, folder: &str) -> io::Result<()> {
         let directory = data.join(folder);
-        let bytes = disk::read_file(&directory.join(FILE))
-            .await
-            .unwrap_or_default();
-        if let Some((image, bookmark)) = self.image().zip(parse(&bytes))
-            && image.lacks_recent_bookmark(bookmark)
-        {
+        let found = self.known().zip(read(&directory).await);
+        let Some((known, bookmark)) = found.filter(|(known, it)| known.image.has_never_passed(it))
+        else {
+            return Ok(());
+        };
+        let is_of_cluster = |other: &String| other.split('/').next() == bookmark.split('/').next();
+        if known.image.is_foreign_bookmark(&bookmark) && !known.left_out.iter().any(is_of_cluster) {
             tracing::error!(
                 event = "log_history_unknown",
                 folder,
                 "the log was written under metadata that the cluster lacks, so its replicas may differ; see docs/operations.md#rolled-back-logs"
             );
             Loss::RolledBack.mark(data, folder).await?;
-            self.record(&directory).await;
         }
+        self.record(&directory).await;
         Ok(())
     }
+}
+
+/// Returns the bookmark in a log's directory.
+pub(super) async fn read(directory: &Path) -> Option<String> {
+    parse(&disk::read_file(&directory.join(FILE)).await.ok()?).map(String::from)
 }
 
 fn line(bookmark: &str) -> String {

@@ -62,7 +62,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use highwater_core::mutant;
-use highwater_core::{FlushPolicy, LogEvent, LogId, SegmentOp};
+use highwater_core::{Epoch, FlushPolicy, LogEvent, LogId, Offset, SegmentOp};
 use tokio::sync::{Notify, Semaphore};
 
 use crate::config::settings::Settings;
@@ -160,6 +160,14 @@ impl Storage {
         }
     }
 
+    /// Records a log's commit point, with the leader epoch of the record before it.
+    pub(crate) fn mark(&self, id: LogId, offset: Offset, epoch: Option<Epoch>) {
+        if let Some(log) = self.logs.get(id) {
+            self.checkpoints
+                .mark(&log.files, rollback::CommitPoint { offset, epoch });
+        }
+    }
+
     pub(crate) fn history(&self) -> &history::History {
         &self.opener.history
     }
@@ -219,11 +227,7 @@ impl Storage {
                 aborted,
             } => return self.write_index(id, generation, segment, aborted),
             SegmentOp::Scrub(scrub) => return self.scrub(id, scrub),
-            SegmentOp::Mark(committed) => {
-                if let Some(log) = self.logs.get(id) {
-                    self.checkpoints.mark(&log.files, committed);
-                }
-            }
+            SegmentOp::Mark(committed) => self.mark(id, committed, None),
             SegmentOp::Hurry => {
                 self.opener.backlog.hurry(id);
                 if let Some(log) = self.logs.get_mut(id) {

@@ -194,8 +194,13 @@ impl Opener {
                     let _ = watcher.send(Quarantine::Unknown(format!("{directory}/{name}")));
                 }
                 let end = log.recovered.segments.end();
-                let checked =
-                    Box::pin(super::rollback::check(&data, &directory, topic_id, end)).await;
+                let checked = Box::pin(super::rollback::check(
+                    &data,
+                    &directory,
+                    topic_id,
+                    &log.recovered,
+                ))
+                .await;
                 let is_unmarked =
                     end > 0 && Box::pin(history.check(&data, &directory)).await.is_err();
                 if checked.is_err() || is_unmarked || log.lacks_marker {

@@ -71,6 +71,7 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
     let crc = last
         .filter(|last| last.is_original)
         .map(|last| last.header.crc);
+    let own_bookmark = super::history::read(&directory).await;
     let missing_end = (name.ends_with(DAMAGED) && offset + 1 < committed).then_some(committed);
     Ok(
         (offset >= 0 || missing_end.is_some()).then(|| QuarantinedLog {
@@ -82,6 +83,7 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
             missing_end,
             crc,
             bookmarks: None,
+            own_bookmark,
         }),
     )
 }

@@ -5,18 +5,48 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use highwater_core::Offset;
+use bytes::Buf;
+use highwater_core::recovery::Recovered;
 use highwater_core::wire::Uuid;
+use highwater_core::{Epoch, Offset};
 
-use super::checkpoint::{read_mark_file, write_mark};
+use super::checkpoint::{read_checked, write_checked};
 use super::folders::{Owner, held, owner};
 use super::history::History;
 use super::log_files::LogFiles;
 use super::unrecovered::Loss;
-use crate::io::disk::Open;
+use crate::io::disk::{File, Open};
+
+/// The offset below which a log is committed and fsynced.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct CommitPoint {
+    pub(super) offset: Offset,
+    /// The leader epoch of the record before it, if that is known. A copy from before a restore can be the longer log.
+    pub(super) epoch: Option<Epoch>,
+}
+
+impl CommitPoint {
+    async fn write(self, path: &Path) -> io::Result<File> {
+        let epoch = self.epoch.unwrap_or(-1).to_be_bytes();
+        write_checked(
+            path,
+            Open::Write,
+            &[&self.offset.to_be_bytes()[..], &epoch].concat(),
+        )
+        .await
+    }
+
+    async fn read(path: &Path) -> Option<Self> {
+        let mut bytes = read_checked(path).await.ok()??;
+        Some(Self {
+            offset: bytes.try_get_i64().ok()?,
+            epoch: bytes.try_get_i32().ok().filter(|epoch| *epoch >= 0),
+        })
+    }
+}
 
 /// Repeats a log's commit point, and records its history the first time. After a failure the earlier one is still true.
-pub(super) async fn on_commit_point(log: &LogFiles, committed: Offset, history: &History) {
+pub(super) async fn on_commit_point(log: &LogFiles, committed: CommitPoint, history: &History) {
     if log.held.get().is_none()
         && let Some(path) = held_file(&log.directory).await
     {
@@ -24,28 +54,46 @@ pub(super) async fn on_commit_point(log: &LogFiles, committed: Offset, history: 
         history.record(&log.directory).await;
     }
     if let Some(path) = log.held.get() {
-        let _ = write_mark(path, Open::Write, committed).await;
+        let _ = committed.write(path).await;
     }
 }
 
 /// Lowers the repeated commit point, before a log is truncated below it. A failure can only cause a false report.
 pub(super) async fn lower(directory: &Path, end: Offset) {
     if let Some(path) = held_file(directory).await
-        && let Ok(Some(committed)) = read_mark_file(&path).await
-        && committed > end
-        && let Ok(file) = write_mark(&path, Open::Write, end).await
+        && CommitPoint::read(&path)
+            .await
+            .is_some_and(|it| it.offset > end)
+        && let Ok(file) = (CommitPoint {
+            offset: end,
+            epoch: None,
+        })
+        .write(&path)
+        .await
     {
         let _ = file.sync().await;
     }
 }
 
-/// Reports a log that has been committed beyond the end with which it opens. Fails if the marker could not be written.
-pub(super) async fn check(data: &Path, name: &str, topic_id: Uuid, end: Offset) -> io::Result<()> {
-    if let Ok(Some(committed)) = read_mark_file(&held(data, name, topic_id)).await
-        && committed > end
+/// Reports a log that opens without the last record that it has committed. Fails if the marker could not be written.
+pub(super) async fn check(
+    data: &Path,
+    name: &str,
+    topic_id: Uuid,
+    log: &Recovered,
+) -> io::Result<()> {
+    let Some(committed) = CommitPoint::read(&held(data, name, topic_id)).await else {
+        return Ok(());
+    };
+    let (last, end) = (committed.offset - 1, log.segments.end());
+    if last >= end
+        || log
+            .epochs
+            .at(last)
+            .is_some_and(|epoch| Some(epoch) < committed.epoch)
     {
-        report(data, name, end, committed).await?;
-        lower(&data.join(name), end).await;
+        report(data, name, end, committed.offset).await?;
+        lower(&data.join(name), end.min(last)).await;
     }
     Ok(())
 }
@@ -63,7 +111,7 @@ async fn report(data: &Path, folder: &str, end: Offset, former_end: Offset) -> i
         folder,
         end,
         former_end,
-        "the partition's log ends before records that it has had, as on an old copy; see docs/operations.md#rolled-back-logs"
+        "the partition's log lacks records that it has had, as on an old copy; see docs/operations.md#rolled-back-logs"
     );
     Loss::RolledBack.mark(data, folder).await
 }
