@@ -61,6 +61,8 @@ impl Tiering {
 
     /// Removes this cluster's markers from the directories that it no longer reads, and looks for the others again.
     pub(super) fn renew_pins(&mut self, turn: &mut Turn<'_>) {
+        // A copy of the cluster shares the marker, and may still read the objects.
+        let may_remove = self.check.is_only_history();
         let (image, pinned) = (turn.image, &mut self.check.pins.pinned);
         let Some(reader) = image.cluster_id.filter(|_| !pinned.is_empty()) else {
             return;
@@ -70,6 +72,7 @@ impl Tiering {
             let key = Marker::Reader(reader).key(*source);
             turn.push(match used.contains_key(source) {
                 true => list_markers(*source),
+                false if !may_remove => return true,
                 false => Effect::Remote(RemoteId::Prune, RemoteOp::Delete(Vec::from([key]))),
             });
             used.contains_key(source)

@@ -100,6 +100,13 @@ impl StoreCheck {
         !self.others.is_empty()
     }
 
+    /// Returns true if the last listing had no marker of another history.
+    pub(super) fn is_only_history(&self) -> bool {
+        self.has_been_alone
+            && self.ahead.is_empty()
+            && !self.others.iter().any(|key| is_history(key))
+    }
+
     /// Returns true if another history uses the directory, and may have done so before this process started.
     pub(super) fn may_be_behind(&self) -> bool {
         !self.has_been_alone && self.others.iter().any(|key| is_history(key))
