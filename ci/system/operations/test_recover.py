@@ -11,7 +11,7 @@ from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from support.roles import Roles
 from system.clients.librdkafka import cluster as metadata
-from system.clients.librdkafka import commit, consume, consumer, create, produce, watermarks
+from system.clients.librdkafka import commit, consume, consumer, create, delete, produce, watermarks
 
 
 def recover(node, *words, code=0):
@@ -744,5 +744,33 @@ def test_health_fails_for_a_longer_log_from_before_a_recovery(binary, tmp_path):
         node.start()
         eventually("health fails", lambda: "unrecovered replicas" in health(node))
         assert "log_directory_outdated" in node.said()
+    finally:
+        node.close()
+
+
+def test_the_reader_marker_stays_while_another_history_may_need_it(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100,
+                "remote.log.sweep.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+
+    def upload(topic):
+        create(node, topic, remote_storage_enable="true", local_retention_ms=1)
+        produce(node, topic, ["0"])
+        eventually("it is only in the store", lambda: not (node.data / f"{topic}-0" / f"{0:020}.log").exists())
+
+    try:
+        node.start()
+        upload("t")
+        node.stop()
+        other = tmp_path / "store" / recover(node)["join_id"].removeprefix("join-") / "markers" / "history.1.1.1"
+        other.touch()
+        node.start().says("remote_store_shared")
+        reader = eventually("it reads the former objects", lambda: next(tmp_path.glob("store/*/markers/reader.*"), None))
+        delete(node, "t")
+        for topic in "first", "second":
+            upload(topic)
+        assert reader.exists()
+        other.unlink()
+        eventually("the marker is deleted", lambda: not reader.exists())
     finally:
         node.close()

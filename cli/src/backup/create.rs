@@ -164,6 +164,14 @@ impl Run {
                 return Err(Failure::Said("no topic matches".to_owned()));
             }
             self.add_topics(&cut).await?;
+            for (place, start) in starts
+                .iter()
+                .filter(|(place, _)| cut.ends.contains_key(place))
+            {
+                if *start < self.log(place).start {
+                    self.restart(place, "deleted records are back");
+                }
+            }
             let is_compacted = self.copy(&cut.ends).await?;
             self.manifest.time_ms = time_ms;
             for place in std::mem::take(&mut self.full).keys() {
@@ -216,9 +224,17 @@ impl Run {
             self.cluster.configs(&cut.topics()).await
         )? {
             let id = self.cluster.topics[&name].id.to_string();
+            // If the cluster was restored, it can have records again that compaction had removed.
+            let was_compacted = |topic: &Topic| {
+                !configs.has_policy("compact")
+                    && topic
+                        .configs
+                        .get("cleanup.policy")
+                        .is_some_and(|it| it.contains("compact"))
+            };
             let mut partitions = before
                 .remove(name.as_str())
-                .filter(|topic| topic.id == id)
+                .filter(|topic| topic.id == id && !was_compacted(topic))
                 .unwrap_or_default()
                 .partitions;
             partitions.resize_with(

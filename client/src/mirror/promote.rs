@@ -238,12 +238,26 @@ impl Mirror {
                 Some(_) => {}
             }
         }
+        let starts = self
+            .destination
+            .offsets(&self.destination.places(&last.topics()), Edge::Start)
+            .await?;
+        // A source that was restored can have deleted records again.
+        for (place, start) in self
+            .source
+            .offsets(&self.source.places(&last.topics()), Edge::Start)
+            .await?
+        {
+            missing.extend(starts.get(&place).filter(|copied| start < **copied).map(|copied| {
+                format!("the mirror {place} starts at offset {copied}, after the source's start {start}: delete the mirror to copy it again")
+            }));
+        }
         // A log that was restored from objects can serve a transaction as committed although it has lost the marker.
         for (place, copy) in &positions {
             let kept = copy
                 .open
                 .values()
-                .filter(|first| Some(**first) >= copy.start);
+                .filter(|first| Some(*first) >= starts.get(place));
             missing.extend(kept.min().map(|first| {
                 format!("the mirror {place} has no marker for the transaction at offset {first}")
             }));

@@ -564,7 +564,7 @@ fn a_log_is_found_in_a_directory_of_any_name() {
         let end = owner.log.end();
         drop(owner);
         let mark = data.join(FOLDER).join(checkpoint::MARK);
-        checkpoint::write_mark(&mark, Open::Create, end)
+        checkpoint::write_checked(&mark, Open::Create, &end.to_be_bytes())
             .await
             .unwrap();
         disk::create_dir_all(&data.join("at-12:00")).await.unwrap();

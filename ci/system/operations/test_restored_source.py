@@ -1,17 +1,37 @@
-"""A log that continues after its objects, although the markers of their last transactions are lost."""
+"""Backups and mirrors of a cluster that was itself restored."""
 import shutil
 import subprocess
 
 import pytest
 
 from support.node import Node, eventually, steady_port
-from system.clients.librdkafka import consume, create, produce, producer
+from system.clients.librdkafka import consume, create, produce, producer, watermarks
 
 
 def run(node, *words, code=0):
     done = subprocess.run([node.binary, *words, "-b", node.address], capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == code, done.stdout + done.stderr
     return done.stderr
+
+
+def refusal(source, mirror):
+    return run(mirror, "mirror", "promote", "--topics", "t", "--source", source.address, "--quiet-period", "0s", code=1)
+
+
+def copy(source, mirror, start=0):
+    with subprocess.Popen([source.binary, "mirror", "run", "--source", source.address, "-b", mirror.address]) as copier:
+        try:
+            eventually("it is copied", lambda: any(it.stat().st_size for it in mirror.data.glob("t-0/*.log")))
+            eventually("it has the log start", lambda: watermarks(mirror, "t")[0] == start)
+        finally:
+            copier.kill()
+
+
+@pytest.fixture
+def mirror(binary, tmp_path):
+    made = Node(binary, tmp_path / "mirror", steady_port()).start()
+    yield made
+    made.close()
 
 
 @pytest.fixture
@@ -58,20 +78,34 @@ def test_a_backup_has_the_outcomes_of_the_objects(node, tmp_path, is_recovered):
         assert [(it.offset(), it.value().strip()) for it in records] == [(0, b"commit-1"), (2, b"commit-2"), (8, b"new")]
 
 
-def test_a_backup_and_a_promotion_notice_outcomes_that_could_not_be_read(node, tmp_path):
+def test_a_backup_and_a_promotion_notice_outcomes_that_could_not_be_read(node, mirror, tmp_path):
     subprocess.check_call([node.binary, "recover", node.command()[3]])
     (tmp_path / "store").rename(tmp_path / "volume")
     produce(node.start(), "t", ["new"])
     node.stop()
     shutil.copytree(tmp_path / "volume", tmp_path / "store", dirs_exist_ok=True)
     assert "offset 0 of t-0 has no marker" in run(node.start(), "backup", "create", tmp_path / "backup")
-    mirror = Node(node.binary, tmp_path / "mirror", steady_port())
+    copy(node, mirror)
+    assert "has no marker" in refusal(node, mirror)
+
+
+def test_a_backup_and_a_promotion_notice_deleted_records_that_are_back(binary, mirror, tmp_path):
+    source = Node(binary, tmp_path / "source", steady_port())
     try:
-        with subprocess.Popen([node.binary, "mirror", "run", "--source", node.address, "-b", mirror.start().address]) as copier:
-            try:
-                eventually("it is copied", lambda: any(it.stat().st_size for it in mirror.data.glob("t-0/*.log")))
-            finally:
-                copier.kill()
-        assert "has no marker" in run(mirror, "mirror", "promote", "--topics", "t", "--source", node.address, code=1)
+        create(source.start(), "t")
+        for value in "first", "second":
+            produce(source, "t", [value])
+        source.stop()
+        shutil.copytree(source.data, tmp_path / "disk")
+        run(source.start(), "topics", "delete-records", "t", "--before", "1")
+        run(source, "backup", "create", tmp_path / "backup")
+        copy(source, mirror, start=1)
+        source.stop()
+        shutil.rmtree(source.data)
+        (tmp_path / "disk").rename(source.data)
+        run(source.start(), "backup", "create", tmp_path / "backup")
+        assert "after the source's start 0" in refusal(source, mirror)
+        run(source, "restore", tmp_path / "backup", "--prefix", "copy-")
+        assert [it.value() for it in consume(source, "copy-t", 2)] == [b"first", b"second"]
     finally:
-        mirror.close()
+        source.close()
