@@ -14,6 +14,8 @@ use crate::records::{
 
 /// The topic config that makes a topic a mirror, and identifies its source. Removing it promotes the topic.
 pub const SOURCE: &str = "mirror.source";
+/// Begins the [`SOURCE`] of a topic that is being restored from a backup.
+pub const BACKUP_SOURCE: &str = "backup:";
 /// The topic config that orders copied group offsets. Each attempt to promote raises it.
 pub const EPOCH: &str = "mirror.epoch";
 /// The topic config that says why the copy has stopped.

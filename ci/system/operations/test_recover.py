@@ -650,7 +650,8 @@ def test_a_replica_of_another_attempt_is_quarantined_although_the_epochs_agree(c
         subprocess.check_call([last.binary, "topics", "delete-records", "t", "--before", "3", "--timeout", "60", "-b", last.address])
     last.stop()
     shutil.rmtree(last.data)
-    shutil.copytree(tmp_path / f"attempt-{last.number}", last.data, ignore=shutil.ignore_patterns("__cluster_metadata-0", "highwater-bookmark.*"))
+    shutil.copytree(tmp_path / f"attempt-{last.number}", last.data,
+                    ignore=shutil.ignore_patterns("__cluster_metadata-0", "highwater-bookmark.*"))
     recover(last, "--join", join_id)
     last.start()
     eventually("it is quarantined", lambda: any(b"abandoned" in it.read_bytes() for it in last.data.glob("t-0.*-overruled/*.log")))
@@ -772,5 +773,22 @@ def test_the_reader_marker_stays_while_another_history_may_need_it(binary, tmp_p
         assert reader.exists()
         other.unlink()
         eventually("the marker is deleted", lambda: not reader.exists())
+    finally:
+        node.close()
+
+
+def test_a_reader_restarts_the_delete_delay(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100,
+                "remote.log.sweep.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        produce(node, "t", ["0"])
+        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
+        delete(node, "t")
+        unused = eventually("the delay starts", lambda: next(tmp_path.glob("store/*/unused.*[0-9]"), None))
+        (unused.parent / "markers" / f"reader.{'B' * 21}A").touch()
+        eventually("the delay is cancelled", lambda: not any(tmp_path.glob("store/*/unused.*")))
+        assert any(tmp_path.glob("store/*/t.*/0/*.segment"))
     finally:
         node.close()

@@ -15,7 +15,7 @@ def run(node, *words, code=0):
 
 
 def refusal(source, mirror):
-    return run(mirror, "mirror", "promote", "--topics", "t", "--source", source.address, "--quiet-period", "0s", code=1)
+    return run(mirror, "mirror", "promote", "--topics", "t", "--source", source.address, "--quiet-period", "100ms", code=1)
 
 
 def copy(source, mirror, start=0):
@@ -109,3 +109,25 @@ def test_a_backup_and_a_promotion_notice_deleted_records_that_are_back(binary, m
         assert [it.value() for it in consume(source, "copy-t", 2)] == [b"first", b"second"]
     finally:
         source.close()
+
+
+def test_a_mirror_takes_no_records_during_a_report_of_later_metadata(node, mirror):
+    produce(node.start(), "t", ["0"])
+    mirror.stop()
+    report = mirror.data / "__cluster_metadata-0" / "metadata-rolled-back"
+    report.touch()
+    mirror.start()
+    health = [mirror.binary, "cluster", "health", "-b", mirror.address]
+    eventually("it is reported", lambda: b"suspended retention" in subprocess.run(health, capture_output=True, check=False).stderr)
+    output = mirror.data.with_name("copier.txt")
+    command = [node.binary, "mirror", "run", "--source", node.address, "-b", mirror.address, "--timeout", "1"]
+    with output.open("w") as file, subprocess.Popen(command, stderr=file) as copier:
+        try:
+            eventually("the copier is refused", lambda: "STORAGE_ERROR" in output.read_text())
+        finally:
+            copier.kill()
+    assert watermarks(mirror, "t") == (0, 0)
+    run(node, "backup", "create", output.with_name("backup"))
+    run(mirror, "restore", output.with_name("backup"), "--prefix", "restored-")
+    report.unlink()
+    copy(node, mirror)

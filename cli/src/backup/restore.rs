@@ -7,7 +7,7 @@ use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use highwater_client::mirror::{Append, Cluster, Error, Groups, Offsets, Place, headers};
 use highwater_client::mirror_retry;
-use highwater_core::mirror::SOURCE;
+use highwater_core::mirror::{BACKUP_SOURCE, SOURCE};
 use highwater_core::records::build::hole;
 use highwater_core::wire::Str;
 use highwater_core::{ErrorCode, Offset};
@@ -68,7 +68,10 @@ pub(crate) async fn restore(command: Restore) -> Result<(), Failure> {
         "the cluster",
         command.prefix.as_deref().unwrap_or_default(),
     )?;
-    let (timeout, source) = (cluster.retry_timeout(), format!("backup:{}", cut.text));
+    let (timeout, source) = (
+        cluster.retry_timeout(),
+        format!("{BACKUP_SOURCE}{}", cut.text),
+    );
     mirror_retry!(
         timeout,
         create_mirrors(cluster, &manifest, &source, command.replicas.unwrap_or(-1)).await

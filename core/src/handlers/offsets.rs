@@ -57,7 +57,8 @@ pub(crate) fn offset_commit(
         in_transaction: false,
     };
     let group = &request.group_id;
-    let decided = coordinators.check_in_sync(turn, replicas, group);
+    let decided = (coordinators.check_in_sync(turn, replicas, group))
+        .and_then(|()| check_copy(turn, request));
     let decide = |groups: &mut Groups, fx: &mut Effects| {
         let code = check_committer(groups, image, &by, asked.version, &request.topics, fx);
         let (mut topics, mut offsets) = (Vec::with_capacity(request.topics.len()), Vec::new());
@@ -92,6 +93,23 @@ pub(crate) fn offset_commit(
         let topics = request.topics.iter();
         let topics = topics.map(|topic| refused_topic(topic, code)).collect();
         turn.reply(asked.id, response(topics));
+    }
+}
+
+/// Makes the copier retry its offsets while a mirror is suspended. Its notes have no offset.
+fn check_copy(turn: &Turn<'_>, request: &OffsetCommitRequest) -> Result<(), ErrorCode> {
+    let is_suspended = |topic: &OffsetCommitRequestTopic| {
+        (topic.partitions.iter())
+            .any(|it| is_copied_offset(it.committed_leader_epoch) && it.committed_offset >= 0)
+            && turn.is_copy_suspended(
+                turn.image
+                    .topic_by_id(topic.topic_id)
+                    .map_or(&topic.name, |(name, _)| name),
+            )
+    };
+    match request.topics.iter().any(is_suspended) {
+        true => Err(ErrorCode::CoordinatorLoadInProgress),
+        false => Ok(()),
     }
 }
 

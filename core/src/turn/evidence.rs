@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::Turn;
 use crate::event::{Finding, QuarantinedLog};
 use crate::ids::BrokerId;
+use crate::mirror::{BACKUP_SOURCE, SOURCE};
 use crate::time::Wall;
 use crate::wire::Str;
 
@@ -56,6 +57,14 @@ impl Evidence {
 }
 
 impl Turn<'_> {
+    /// Returns true for a mirror that later metadata may have promoted. Its copier would delete its new records, or make groups skip them.
+    pub(crate) fn is_copy_suspended(&self, topic: &Str) -> bool {
+        self.later_metadata_nodes().next().is_some()
+            && (self.image.topics.get(topic))
+                .and_then(|it| it.configs.get(SOURCE))
+                .is_some_and(|it| !it.starts_with(BACKUP_SOURCE))
+    }
+
     /// Returns the nodes that report [`Finding::LaterMetadata`], some perhaps twice.
     pub(crate) fn later_metadata_nodes(&self) -> impl Iterator<Item = BrokerId> {
         let recorded = self.image.later_metadata_nodes().iter().copied();

@@ -37,6 +37,9 @@ impl Appender<'_> {
         match expected_end {
             None if batches.is_empty() => return Ok(end),
             expected if expected != Some(end) => return Err(ErrorCode::OffsetOutOfRange),
+            _ if turn.is_copy_suspended(&partition.topic) => {
+                return Err(ErrorCode::KafkaStorageError);
+            }
             _ => {}
         }
         for batch in adopt(batches, end)? {

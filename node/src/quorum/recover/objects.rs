@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 
 use highwater_core::metadata::Image;
+use highwater_core::mirror;
 use highwater_core::remote::{
     Fork, ObjectIndex, ObjectName, TopicDirectory, marker_directory, successor_in, successor_marker,
 };
@@ -257,7 +258,7 @@ pub(super) async fn adopt_later_objects(
     Ok(fork.map(|fork| Contested { fork, partitions }))
 }
 
-/// Describes the retention and cleanup configs with which an object was uploaded, where the metadata has others.
+/// Describes the retention, cleanup and mirror configs with which an object was uploaded, where the metadata has others.
 fn differing_cleanup(image: &Image, topic_id: Uuid, object: &ObjectIndex) -> Vec<String> {
     let describe = |key: &str| {
         let (name, topic) = image.topic_by_id(topic_id)?;
@@ -278,6 +279,8 @@ fn differing_cleanup(image: &Image, topic_id: Uuid, object: &ObjectIndex) -> Vec
         "cleanup.policy",
         "min.compaction.lag.ms",
         "delete.retention.ms",
+        mirror::SOURCE,
+        mirror::WAY_BACK,
     ]
     .into_iter()
     .filter_map(describe)
