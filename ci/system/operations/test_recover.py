@@ -11,7 +11,7 @@ from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from support.roles import Roles
 from system.clients.librdkafka import cluster as metadata
-from system.clients.librdkafka import commit, consume, consumer, create, delete, produce, watermarks
+from system.clients.librdkafka import commit, consume, consumer, create, delete, produce, producer, watermarks
 
 
 def recover(node, *words, code=0):
@@ -790,5 +790,33 @@ def test_a_reader_restarts_the_delete_delay(binary, tmp_path):
         (unused.parent / "markers" / f"reader.{'B' * 21}A").touch()
         eventually("the delay is cancelled", lambda: not any(tmp_path.glob("store/*/unused.*")))
         assert any(tmp_path.glob("store/*/t.*/0/*.segment"))
+    finally:
+        node.close()
+
+
+@pytest.mark.parametrize("was_mirror", [False, True])
+def test_a_commit_on_outdated_metadata_reaches_a_later_topic(binary, tmp_path, was_mirror):
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"auto.create.topics.enable": "false"})
+    try:
+        writer = producer(node.start(), transactional_id="app")
+        writer.init_transactions(30)
+        if was_mirror:
+            create(node, "t", mirror_source="elsewhere")
+        shutil.copytree(node.data / "__cluster_metadata-0", tmp_path / "old")
+        if was_mirror:
+            names = [f"mirror.{name}" for name in ("source", "epoch", "stopped", "gap")]
+            subprocess.check_call([binary, "configs", "unset", "topic", "t", *names, "-b", node.address])
+        else:
+            create(node, "t")
+        writer.begin_transaction()
+        writer.produce("t", "0")
+        assert writer.flush(30) == 0
+        node.stop()
+        recover(node, "--from", tmp_path / "old")
+        node.start()
+        writer.commit_transaction(30)
+        node.stop()
+        recover(node, "--from", next(node.data.glob("*/former.*")))
+        assert consume(node.start(), "t", 1, seconds=20, isolation_level="read_committed")[0].value() == b"0"
     finally:
         node.close()

@@ -57,9 +57,14 @@ impl Evidence {
 }
 
 impl Turn<'_> {
+    /// Returns true if some node has evidence of later metadata than the cluster's.
+    pub(crate) fn is_metadata_outdated(&self) -> bool {
+        self.later_metadata_nodes().next().is_some() || self.evidence.has_newer_logs
+    }
+
     /// Returns true for a mirror that later metadata may have promoted. Its copier would delete its new records, or make groups skip them.
     pub(crate) fn is_copy_suspended(&self, topic: &Str) -> bool {
-        self.later_metadata_nodes().next().is_some()
+        self.is_metadata_outdated()
             && (self.image.topics.get(topic))
                 .and_then(|it| it.configs.get(SOURCE))
                 .is_some_and(|it| !it.starts_with(BACKUP_SOURCE))

@@ -209,7 +209,10 @@ impl Coordinators<Transactions> {
                 known.and_then(|topic| Some((topic.id, topic.partitions.get(*number as usize)?)))
             else {
                 mutant!(MarkerOfGone => continue);
-                deleted.push((name.clone(), *number));
+                // Later metadata may bring the partition back, with the transaction still open.
+                if transaction.phase != Phase::PrepareCommit || !turn.is_metadata_outdated() {
+                    deleted.push((name.clone(), *number));
+                }
                 continue;
             };
             if let Some(leader) = partition.leader {

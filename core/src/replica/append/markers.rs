@@ -39,7 +39,9 @@ impl Appender<'_> {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
-        if turn.image.is_mirror(&partition.topic) {
+        // Restored metadata can make a promoted topic a mirror again.
+        let has_written = producer < COPIED_PRODUCER && log.transactions.is_open(producer);
+        if turn.image.is_mirror(&partition.topic) && !has_written {
             // The transaction has written nothing here, and its marker would take an offset of the source.
             return Ok(log.end());
         }

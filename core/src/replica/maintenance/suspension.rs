@@ -10,9 +10,7 @@ impl Partition {
     /// Returns true if neither retention nor compaction may delete this replica's records now.
     pub(in crate::replica) fn is_cleanup_suspended(&self, turn: &Turn<'_>) -> bool {
         // The later metadata may have other configs, and a recovery from it leaves out this cluster's objects.
-        turn.later_metadata_nodes().next().is_some()
-            || turn.evidence.has_newer_logs
-            || turn.image.has_recovery_point() && self.awaits_replicas(turn)
+        turn.is_metadata_outdated() || turn.image.has_recovery_point() && self.awaits_replicas(turn)
     }
 
     /// Before a recovered partition's first election, another replica may still report later metadata. After it, a follower needs the
