@@ -265,20 +265,3 @@ def test_the_reader_marker_stays_while_another_history_may_need_it(binary, tmp_p
         eventually("the marker is deleted", lambda: not reader.exists())
     finally:
         node.close()
-
-
-def test_a_reader_restarts_the_delete_delay(binary, tmp_path):
-    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100,
-                "remote.log.sweep.interval.ms": 100}
-    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
-    try:
-        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
-        produce(node, "t", ["0"])
-        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
-        delete(node, "t")
-        unused = eventually("the delay starts", lambda: next(tmp_path.glob("store/*/unused.*[0-9]"), None))
-        (unused.parent / "markers" / f"reader.{'B' * 21}A").touch()
-        eventually("the delay is cancelled", lambda: not any(tmp_path.glob("store/*/unused.*")))
-        assert any(tmp_path.glob("store/*/t.*/0/*.segment"))
-    finally:
-        node.close()

@@ -100,12 +100,6 @@ impl StoreCheck {
         !self.others.is_empty()
     }
 
-    pub(super) fn has_reader(&self) -> bool {
-        self.others
-            .iter()
-            .any(|key| matches!(Marker::parse(key), Some(Marker::Reader(_))))
-    }
-
     /// Returns true if the last listing had no marker of another history.
     pub(super) fn is_only_history(&self) -> bool {
         self.has_been_alone

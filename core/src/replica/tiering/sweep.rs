@@ -410,17 +410,7 @@ impl Tiering {
             if !check.has_others() {
                 sweeps.failed.insert(log);
             }
-            // The reader may use these objects again, and its backups need the whole delay once it has stopped.
-            let is_unused = |key: &&String| {
-                key.strip_prefix(&sweep.directory)
-                    .and_then(Unused::parse)
-                    .is_some()
-            };
-            let markers = Vec::from_iter(keys.iter().filter(is_unused).cloned());
-            return (check.has_reader() && !markers.is_empty()).then_some(Effect::Remote(
-                RemoteId::Sweep(log),
-                RemoteOp::Delete(markers),
-            ));
+            return None;
         }
         if let Some(id) = log.filter(|_| is_checked(turn))
             && let Some(start) = table.partition(id).deleted_gap_end(turn.image, sweep, keys)
