@@ -239,9 +239,10 @@ def test_health_fails_for_a_longer_log_from_before_a_recovery(binary, tmp_path):
         node.close()
 
 
-def test_the_reader_marker_stays_while_another_history_may_need_it(binary, tmp_path):
+@pytest.mark.parametrize("delay_ms", [0, 3_600_000])
+def test_the_reader_marker_stays_while_another_history_or_a_backup_may_need_it(binary, tmp_path, delay_ms):
     settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100,
-                "remote.log.sweep.interval.ms": 100}
+                "remote.log.sweep.interval.ms": 100, "remote.log.delete.delay.ms": delay_ms}
     node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
 
     def upload(topic):
@@ -262,6 +263,11 @@ def test_the_reader_marker_stays_while_another_history_may_need_it(binary, tmp_p
             upload(topic)
         assert reader.exists()
         other.unlink()
-        eventually("the marker is deleted", lambda: not reader.exists())
+        if delay_ms:
+            for topic in "third", "fourth":
+                upload(topic)
+            assert reader.exists()
+        else:
+            eventually("the marker is deleted", lambda: not reader.exists())
     finally:
         node.close()

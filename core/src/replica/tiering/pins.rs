@@ -12,6 +12,7 @@ use crate::ids::{BrokerId, LogId};
 use crate::image::Image;
 use crate::remote::{Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult};
 use crate::replica::table::ReplicaTable;
+use crate::time::Wall;
 use crate::turn::Turn;
 use crate::wire::Uuid;
 
@@ -25,6 +26,8 @@ pub(super) struct Pins {
     pinned: BTreeSet<Uuid>,
     /// The consecutive listings that lacked the marker.
     misses: BTreeMap<Uuid, u8>,
+    /// When the cluster stopped reading a source. Its backups need the objects for another `remote.log.delete.delay.ms`.
+    unused_since: BTreeMap<Uuid, Wall>,
 }
 
 /// Returns the clusters whose objects are in use, each with its marker's writer: the first leader of a partition that reads them.
@@ -53,6 +56,7 @@ impl Tiering {
     pub(super) fn pin_sources(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable, id: LogId) {
         let (image, partition) = (turn.image, table.partition(id));
         for source in image.remote_sources(partition.topic_id, partition.number) {
+            self.check.pins.unused_since.remove(&source);
             if turn.options.writes_markers && self.check.pins.pinned.insert(source) {
                 turn.push(list_markers(source));
             }
@@ -63,19 +67,28 @@ impl Tiering {
     pub(super) fn renew_pins(&mut self, turn: &mut Turn<'_>) {
         // A copy of the cluster shares the marker, and may still read the objects.
         let may_remove = self.check.is_only_history();
-        let (image, pinned) = (turn.image, &mut self.check.pins.pinned);
-        let Some(reader) = image.cluster_id.filter(|_| !pinned.is_empty()) else {
+        let (image, now, pins) = (turn.image, turn.now.wall, &mut self.check.pins);
+        let Some(reader) = image.cluster_id.filter(|_| !pins.pinned.is_empty()) else {
             return;
         };
         let used = writers(image);
-        pinned.retain(|source| {
-            let key = Marker::Reader(reader).key(*source);
-            turn.push(match used.contains_key(source) {
-                true => list_markers(*source),
-                false if !may_remove => return true,
-                false => Effect::Remote(RemoteId::Prune, RemoteOp::Delete(Vec::from([key]))),
-            });
-            used.contains_key(source)
+        pins.pinned.retain(|source| {
+            if used.contains_key(source) {
+                pins.unused_since.remove(source);
+                turn.push(list_markers(*source));
+                return true;
+            }
+            let since = pins.unused_since.entry(*source).or_insert(now);
+            let is_due =
+                may_remove && now.0.saturating_sub(since.0) >= turn.config.remote_delete_delay_ms;
+            if is_due {
+                let key = Marker::Reader(reader).key(*source);
+                turn.push(Effect::Remote(
+                    RemoteId::Prune,
+                    RemoteOp::Delete(Vec::from([key])),
+                ));
+            }
+            !is_due
         });
     }
 
