@@ -405,11 +405,11 @@ pub(super) async fn set_aside(
             (&folder, &aside)
         };
         // After a rollback the two can be of different histories, and either can have the only copy of records.
+        // An I/O error leaves that unknown, so both stay.
         if is_same
-            && matches!(
-                super::quarantined::have_diverged(better, worse).await,
-                Ok(true)
-            )
+            && super::quarantined::have_diverged(better, worse)
+                .await
+                .unwrap_or(true)
         {
             rename_directory(worse, &self::aside(data, name, OVERRULED)).await?;
             disk::sync_dir(data).await?;
