@@ -235,7 +235,8 @@ pub(crate) fn offsets(
             let after = after.filter(|after| after.group == *group);
             let after = after.map(|after| (after.topic.clone(), after.number));
             let after = after.map_or(Bound::Unbounded, Bound::Excluded);
-            for ((topic, number), committed) in offsets.range((after, Bound::Unbounded)) {
+            let offsets = offsets.range((after, Bound::Unbounded));
+            for ((topic, number), committed) in offsets.filter(|(_, it)| it.is_visible(image)) {
                 if all.len() == most {
                     return all;
                 }

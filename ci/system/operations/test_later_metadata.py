@@ -7,7 +7,7 @@ import pytest
 from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from system.clients.librdkafka import cluster as metadata
-from system.clients.librdkafka import consume, create, produce, producer, watermarks
+from system.clients.librdkafka import consume, create, delete, produce, producer, watermarks
 from system.operations.recovery import accept_later_metadata, await_isr, health, recover, recover_all, values
 
 
@@ -163,19 +163,23 @@ def test_a_recovery_keeps_the_log_that_outdated_configs_have_not_compacted(binar
         cluster.kill()
 
 
-@pytest.mark.parametrize("was_mirror", [False, True])
-def test_a_commit_on_outdated_metadata_reaches_a_later_topic(binary, tmp_path, was_mirror):
+@pytest.mark.parametrize(("before", "commits"), [("missing", True), ("missing", False), ("mirror", True), ("other", True)])
+def test_a_marker_on_outdated_metadata_reaches_a_later_topic(binary, tmp_path, before, commits):
     node = Node(binary, tmp_path / "node", steady_port(), settings={"auto.create.topics.enable": "false"})
     try:
         writer = producer(node.start(), transactional_id="app")
         writer.init_transactions(30)
-        if was_mirror:
+        if before == "mirror":
             create(node, "t", mirror_source="elsewhere")
+        elif before == "other":
+            create(node, "t")
         shutil.copytree(node.data / "__cluster_metadata-0", tmp_path / "old")
-        if was_mirror:
+        if before == "mirror":
             names = [f"mirror.{name}" for name in ("source", "epoch", "stopped", "gap")]
             subprocess.check_call([binary, "configs", "unset", "topic", "t", *names, "-b", node.address])
         else:
+            if before == "other":
+                delete(node, "t")
             create(node, "t")
         writer.begin_transaction()
         writer.produce("t", "0")
@@ -183,9 +187,40 @@ def test_a_commit_on_outdated_metadata_reaches_a_later_topic(binary, tmp_path, w
         node.stop()
         recover(node, "--from", tmp_path / "old")
         node.start()
-        writer.commit_transaction(30)
+        (writer.commit_transaction if commits else writer.abort_transaction)(30)
         node.stop()
         recover(node, "--from", next(node.data.glob("*/former.*")))
-        assert consume(node.start(), "t", 1, seconds=20, isolation_level="read_committed")[0].value() == b"0"
+        produce(node.start(), "t", ["1"])
+        assert consume(node, "t", 1, seconds=20, isolation_level="read_committed")[0].value() == (b"0" if commits else b"1")
+    finally:
+        node.close()
+
+
+def test_offsets_return_with_their_topic(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"auto.create.topics.enable": "false"})
+
+    def next_value(topic):
+        command = [binary, "consume", topic, "--group", "g", "--count", "1", "-b", node.address]
+        return subprocess.check_output(command, text=True, timeout=60).strip()
+
+    def begin(topic):
+        create(node, topic)
+        produce(node, topic, ["0", "1"])
+        assert next_value(topic) == "0"
+
+    try:
+        node.start()
+        begin("early")
+        shutil.copytree(node.data / "__cluster_metadata-0", tmp_path / "old")
+        begin("late")
+        node.stop()
+        recover(node, "--from", tmp_path / "old")
+        node.start()
+        assert next_value("early") == "1"
+        assert "late" not in subprocess.check_output([binary, "groups", "describe", "g", "-b", node.address], text=True)
+        node.stop()
+        recover(node, "--from", next(node.data.glob("*/former.*")))
+        node.start()
+        assert next_value("late") == "1"
     finally:
         node.close()

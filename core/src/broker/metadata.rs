@@ -142,6 +142,7 @@ impl Broker {
             }
         }
         for (name, topic) in &delta.removed {
+            turn.evidence.on_topic_deleted(topic.id);
             self.replicas
                 .remove_topic(turn, name, topic, Removal::Recorded);
         }

@@ -23,12 +23,12 @@ use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
 use crate::turn::{Owner, Turn};
-use crate::wire::Str;
 use crate::wire::live::leave_group_response::MemberResponse;
 use crate::wire::live::sync_group_request::SyncGroupRequestAssignment;
 use crate::wire::live::{
     HeartbeatRequest, HeartbeatResponse, LeaveGroupRequest, LeaveGroupResponse, SyncGroupRequest,
 };
+use crate::wire::{Str, Uuid};
 
 /// What the partition's records say, and what members wait for.
 ///
@@ -107,11 +107,11 @@ impl Machine for Groups {
         self.await_members(fx);
         self.watch_share_groups(Context::of(turn), fx);
         Self::await_expiry(turn.config, fx);
-        // Whatever is in the log was committed under metadata that this broker has: it leads since.
         if !turn.is_stopping() {
             self.migrate_offsets(turn.image, fx);
-            let names = &turn.image.names;
-            self.forget_topics(|id| !names.contains_key(id), fx);
+            // Offsets in other unknown topics stay until they expire, because those topics may return with later metadata.
+            let deleted = BTreeSet::from_iter(&turn.evidence.deleted_topics);
+            self.forget_topics(|id| *id == Uuid::ZERO || deleted.contains(id), fx);
         }
     }
 

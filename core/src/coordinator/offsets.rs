@@ -44,6 +44,14 @@ impl Default for Committed {
     }
 }
 
+impl Committed {
+    /// Returns false if the metadata lacks the offset's topic, although it may have another of the same name.
+    pub(crate) fn is_visible(&self, image: &Image) -> bool {
+        mutant!(OffsetsOutliveTopics => return true);
+        image.names.contains_key(&self.topic_id)
+    }
+}
+
 /// Who commits offsets of a group.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Committer<'a> {
@@ -175,8 +183,7 @@ impl Groups {
         entries.into_iter().for_each(|entry| self.decide(entry, fx));
     }
 
-    /// Forgets where groups were in topics that are gone. Whoever leads the partition does so when a topic goes, and once it
-    /// has read its log, for the one before may not have come to it.
+    /// Deletes the offsets and share state of deleted topics.
     pub(super) fn forget_topics(&mut self, is_gone: impl Fn(&Uuid) -> bool, fx: &mut Effects) {
         mutant!(OffsetsOutliveTopics => return);
         self.forget_shared_topics(&is_gone, fx);

@@ -16,6 +16,7 @@ use crate::protocol::{Asked, Response};
 use crate::replica::ReplicaTable;
 use crate::time::Wall;
 use crate::turn::Turn;
+use crate::wire::Str;
 use crate::wire::live::offset_commit_request::OffsetCommitRequestTopic;
 use crate::wire::live::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
@@ -32,7 +33,6 @@ use crate::wire::live::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
     OffsetFetchRequest, OffsetFetchResponse,
 };
-use crate::wire::{Str, Uuid};
 
 pub(crate) fn offset_commit(
     turn: &mut Turn<'_>,
@@ -126,7 +126,7 @@ fn remove_rejected_copies(
         is_copied_offset(new.leader_epoch)
             && (!image.is_mirror(topic)
                 || groups.pending.has(group, topic, *partition)
-                || committed(groups, group, topic, *partition)
+                || committed(image, groups, group, topic, *partition)
                     .is_some_and(|old| old.leader_epoch > new.leader_epoch))
     });
     let rejected =
@@ -212,7 +212,7 @@ pub(crate) fn offset_fetch(
             ..OffsetFetchResponse::default()
         }
     } else {
-        fetch_single(asked.version, request, state(&request.group_id))
+        fetch_single(turn.image, asked.version, request, state(&request.group_id))
     };
     let response = Response::OffsetFetch(response);
     reply_committed(turn, replicas, asked.id, logs, response);
@@ -250,18 +250,12 @@ fn fetch_group(
     let by_id = version >= 10;
     match &asked.topics {
         None => {
-            for (topic, partition, committed) in all(state, &asked.group_id) {
-                // A topic that is gone has no id to name it by.
-                let known = image.topics.get(topic);
-                let id = known.map_or(Uuid::ZERO, |topic| topic.id);
-                if by_id && id == Uuid::ZERO {
-                    continue;
-                }
+            for (topic, partition, committed) in all(image, state, &asked.group_id) {
                 if row.topics.last().is_none_or(|last| last.name != *topic) {
                     let name = topic.clone();
                     row.topics.push(OffsetFetchResponseTopics {
                         name,
-                        topic_id: id,
+                        topic_id: committed.topic_id,
                         ..Default::default()
                     });
                 }
@@ -281,7 +275,8 @@ fn fetch_group(
                 } else {
                     Some(&topic.name)
                 };
-                let found = |partition: i32| committed(state, &asked.group_id, name?, partition);
+                let found =
+                    |partition: i32| committed(image, state, &asked.group_id, name?, partition);
                 let code = if name.is_some() {
                     ErrorCode::None
                 } else {
@@ -320,6 +315,7 @@ fn fetch_group(
 
 /// Versions below 8 name one group; those below 2 have no room for an error but at each partition.
 fn fetch_single(
+    image: &Image,
     version: i16,
     request: &OffsetFetchRequest,
     state: Result<&Groups, ErrorCode>,
@@ -352,7 +348,7 @@ fn fetch_single(
     let Some(topics) = &request.topics else {
         let all = state
             .into_iter()
-            .flat_map(|state| all(state, &request.group_id));
+            .flat_map(|state| all(image, state, &request.group_id));
         for (topic, partition, found) in all {
             if response
                 .topics
@@ -371,7 +367,8 @@ fn fetch_single(
         return response;
     };
     for topic in once(topics, |topic| &topic.name) {
-        let found = |partition: i32| committed(state?, &request.group_id, &topic.name, partition);
+        let found =
+            |partition: i32| committed(image, state?, &request.group_id, &topic.name, partition);
         response.topics.push(OffsetFetchResponseTopic {
             name: topic.name.detach(),
             partitions: once(&topic.partition_indexes, |at| **at)
@@ -437,18 +434,29 @@ pub(crate) fn offset_delete(
     reply_committed(turn, replicas, asked.id, logs, response);
 }
 
-fn all<'a>(state: &'a Groups, group: &str) -> impl Iterator<Item = (&'a Str, i32, &'a Committed)> {
+fn all<'a>(
+    image: &Image,
+    state: &'a Groups,
+    group: &str,
+) -> impl Iterator<Item = (&'a Str, i32, &'a Committed)> {
     let offsets = state.offsets.get(group).into_iter().flatten();
-    offsets.map(|((topic, partition), committed)| (topic, *partition, committed))
+    offsets
+        .filter(|(_, committed)| committed.is_visible(image))
+        .map(|((topic, partition), committed)| (topic, *partition, committed))
 }
 
 fn committed<'a>(
+    image: &Image,
     state: &'a Groups,
     group: &str,
     topic: &Str,
     partition: i32,
 ) -> Option<&'a Committed> {
-    state.offsets.get(group)?.get(&(topic.clone(), partition))
+    state
+        .offsets
+        .get(group)?
+        .get(&(topic.clone(), partition))
+        .filter(|committed| committed.is_visible(image))
 }
 
 fn partition_row(

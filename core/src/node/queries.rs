@@ -309,7 +309,9 @@ pub fn uncommitted(
                     continue;
                 };
                 let is_missing = |number: &i32| {
-                    offsets.is_none_or(|offsets| !offsets.contains_key(&(name.clone(), *number)))
+                    let committed =
+                        offsets.and_then(|offsets| offsets.get(&(name.clone(), *number)));
+                    committed.is_none_or(|committed| !committed.is_visible(image))
                 };
                 let numbers = (0..topic.partitions.len() as i32).filter(is_missing);
                 for number in numbers.take(max - found.len()) {

@@ -1,5 +1,6 @@
 //! What a node knows of lost history. The health check reports it, and some of it suspends retention and compaction.
 
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -8,7 +9,9 @@ use crate::event::{Finding, QuarantinedLog};
 use crate::ids::BrokerId;
 use crate::mirror::{BACKUP_SOURCE, SOURCE};
 use crate::time::Wall;
-use crate::wire::Str;
+use crate::wire::{Str, Uuid};
+
+const MAX_DELETED_TOPICS: usize = 1000;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Evidence {
@@ -18,6 +21,8 @@ pub(crate) struct Evidence {
     pub(crate) relayed: SuspectNodes,
     /// When this broker last became the leader of a log from before an unclean election, such as a recovery's.
     pub(crate) last_unclean_election: Option<Wall>,
+    /// The latest topics whose deletion this broker has applied. Any other unknown topic may be one of later metadata.
+    pub(crate) deleted_topics: VecDeque<Uuid>,
     /// See [`Finding`] for the rest.
     pub(crate) has_newer_logs: bool,
     /// `None` until the driver has checked it, so a restart withdraws no report.
@@ -49,6 +54,11 @@ impl Evidence {
                 comparable,
             } => (self.unrecovered, self.comparable) = (unrecovered, comparable),
         }
+    }
+
+    pub(crate) fn on_topic_deleted(&mut self, id: Uuid) {
+        self.deleted_topics.push_front(id);
+        self.deleted_topics.truncate(MAX_DELETED_TOPICS);
     }
 
     pub(crate) fn on_went_back(&mut self, nodes: &[BrokerId]) {

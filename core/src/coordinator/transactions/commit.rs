@@ -210,7 +210,7 @@ impl Coordinators<Transactions> {
             else {
                 mutant!(MarkerOfGone => continue);
                 // Later metadata may bring the partition back, with the transaction still open.
-                if transaction.phase != Phase::PrepareCommit || !turn.is_metadata_outdated() {
+                if !turn.is_metadata_outdated() {
                     deleted.push((name.clone(), *number));
                 }
                 continue;

@@ -65,6 +65,10 @@ impl Appender<'_> {
         if known.is_some_and(|known| known > epoch || known == epoch && is_late) {
             return Err(ErrorCode::InvalidProducerEpoch);
         }
+        // The transaction's records may be in a replica that only the later metadata lists. The coordinator keeps the outcome, and retries.
+        if known.is_none() && turn.is_metadata_outdated() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
         let batch = marker.batch(producer, epoch, turn.now.wall);
         if let Some(leader) = partition.leader_mut() {
             leader.admissions.on_transaction_ended(producer);
