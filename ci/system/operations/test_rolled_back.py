@@ -7,7 +7,7 @@ import time
 from confluent_kafka import Consumer, TopicPartition
 
 from support.node import Node, eventually, steady_port
-from system.clients.librdkafka import consume, create, produce, producer
+from system.clients.librdkafka import commit, consume, create, produce, producer
 
 
 def run(node, *words):
@@ -141,3 +141,25 @@ def test_a_committed_leader_epoch_shows_a_rollback_after_the_log_has_grown_back(
     assert "g:t-0" in health(node)["groups_beyond_log_end"]
     run(node, "groups", "reset", "g", "-t", "t", "--to", "1").check_returncode()
     assert "g:t-0" not in health(node)["groups_beyond_log_end"]
+
+
+def test_a_group_that_has_read_another_history_is_listed_with_the_loss(nodes, tmp_path):
+    node = nodes(num_partitions=1)
+    create(node, "t")
+    node.stop()
+    shutil.copytree(node.data / "t-0", tmp_path / "backup")
+    produce(node.start(), "t", ["returns", "too"])
+    node.stop()
+    shutil.copytree(node.data / "t-0", tmp_path / "latest")
+    replace(node.data / "t-0", tmp_path / "backup")
+    produce(node.start(), "t", ["between"])
+    client = Consumer({"bootstrap.servers": node.address, "group.id": "g"})
+    commit(client, [TopicPartition("t", 0, 1, leader_epoch=consume(node, "t", 1)[0].leader_epoch())])
+    client.close()
+    node.stop()
+    shutil.rmtree(node.data / "t-0")
+    (tmp_path / "latest").rename(node.data / "t-0")
+    node.start()
+    eventually("health lists the group", lambda: health(node)["groups_beyond_log_end"] == ["g:t-0"])
+    run(node, "groups", "reset", "g", "--all-topics", "--to", "start").check_returncode()
+    assert not health(node)["groups_beyond_log_end"]

@@ -228,13 +228,6 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
     // The original stays healthy beside a copy, as long as one of its brokers has run since before the copy started.
     let is_behind_store = !seen.reports.with_store("behind").is_empty()
         && seen.reports.with_store("original").is_empty();
-    let (groups_ahead, has_all_groups) = groups_ahead::find(
-        client,
-        &seen.live,
-        &seen.topics,
-        &seen.reports.listed(PENDING_OFFSETS),
-    )
-    .await;
     let can_read_objects = lost_objects.is_empty()
         && unreadable_objects.is_empty()
         && failing_stores.is_empty()
@@ -247,6 +240,15 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
     )
     .await;
     unrecovered.extend(directories);
+    let has_loss = !unrecovered.is_empty() || !lost.is_empty();
+    let (groups_ahead, has_all_groups) = groups_ahead::find(
+        client,
+        &seen.live,
+        &seen.topics,
+        &seen.reports.listed(PENDING_OFFSETS),
+        has_loss,
+    )
+    .await;
     let unrecovered_objects = seen.reports.listed(UNRECOVERED_OBJECTS);
     let transactions =
         transactions::audit::find(client, &seen.live, &seen.topics, &seen.reports).await;

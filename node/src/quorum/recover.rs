@@ -137,7 +137,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         {
             refuse(
                 "the first node was recovered without this node's object store, or with --new-cluster, so later objects would be left out: \
-                 recover it again with remote.log.storage.url, with --from and its former metadata, and without --new-cluster, or add --skip-unknown-objects",
+                 if that was intended, add --skip-unknown-objects; otherwise recover it again with remote.log.storage.url, with --from and its former metadata, and without --new-cluster",
             )?;
         }
         (id, None)

@@ -39,11 +39,15 @@ impl EpochCommit {
 }
 
 /// Returns them as `GROUP:TOPIC-PARTITION`, and whether it has checked all groups. It warns if not.
+///
+/// With `has_loss`, a committed epoch that the log lacks counts too: that group may have read another history. It is no evidence by itself,
+/// because a client can commit the epoch of a leader that never writes.
 pub(super) async fn find(
     client: &mut Client,
     brokers: &[i32],
     topics: &[Topic],
     pending: &[String],
+    has_loss: bool,
 ) -> (Vec<String>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
@@ -114,7 +118,9 @@ pub(super) async fn find(
     let epoch_ends = epochs::ends(client, (brokers, &topics), wanted).await;
     for one in &with_epochs {
         match epoch_ends.get(&one.key()) {
-            Some((_, end)) if (0..one.offset).contains(end) => {
+            Some((epoch, end))
+                if (0..one.offset).contains(end) || has_loss && (0..one.epoch).contains(epoch) =>
+            {
                 found.push(format!("{}:{}-{}", one.group, one.topic, one.partition))
             }
             Some(_) => {}
