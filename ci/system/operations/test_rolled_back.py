@@ -141,6 +141,10 @@ def test_a_committed_leader_epoch_shows_a_rollback_after_the_log_has_grown_back(
     assert "g:t-0" in health(node)["groups_beyond_log_end"]
     run(node, "groups", "reset", "g", "-t", "t", "--to", "1").check_returncode()
     assert "g:t-0" not in health(node)["groups_beyond_log_end"]
+    client = Consumer({"bootstrap.servers": node.address, "group.id": "g"})
+    commit(client, [TopicPartition("t", 0, 1, leader_epoch=100)])
+    client.close()
+    assert "g:t-0" in health(node)["groups_beyond_log_end"], "the partition has not reached that epoch"
 
 
 def test_a_group_that_has_read_another_history_is_listed_with_the_loss(nodes, tmp_path):

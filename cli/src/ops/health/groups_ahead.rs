@@ -33,6 +33,13 @@ impl EpochCommit {
         }
     }
 
+    fn is_later_than(&self, topics: &[Topic]) -> bool {
+        let topic = topics.iter().filter(|it| topics::name(it) == self.topic);
+        topic
+            .flat_map(|it| &it.partitions)
+            .any(|it| it.partition_index == self.partition && it.leader_epoch < self.epoch)
+    }
+
     fn key(&self) -> epochs::PartitionEpoch<'_> {
         (&self.topic, self.partition, self.epoch)
     }
@@ -117,14 +124,15 @@ pub(super) async fn find(
     let wanted = with_epochs.iter().map(EpochCommit::key).collect();
     let epoch_ends = epochs::ends(client, (brokers, &topics), wanted).await;
     for one in &with_epochs {
-        match epoch_ends.get(&one.key()) {
-            Some((epoch, end))
-                if (0..one.offset).contains(end) || has_loss && (0..one.epoch).contains(epoch) =>
-            {
-                found.push(format!("{}:{}-{}", one.group, one.topic, one.partition))
-            }
-            Some(_) => {}
-            None => _ = unchecked.insert(one.group.clone()),
+        let Some(&(epoch, end)) = epoch_ends.get(&one.key()) else {
+            unchecked.insert(one.group.clone());
+            continue;
+        };
+        // The metadata was read before the offsets, so only the leader can confirm that an epoch has not begun.
+        let is_future = epoch < 0 && one.is_later_than(&topics);
+        let is_missing = (0..one.epoch).contains(&epoch);
+        if (0..one.offset).contains(&end) || is_future || has_loss && is_missing {
+            found.push(format!("{}:{}-{}", one.group, one.topic, one.partition));
         }
     }
     if !unchecked.is_empty() {
