@@ -117,6 +117,9 @@ impl Replicas {
         }
         let partition = self.table.partition_mut(id);
         report_if_behind_election(turn, partition, placed);
+        if placed.leader == Some(me) && partition.check_put_back_log(turn) {
+            return self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
+        }
         match placed.leader {
             _ if partition.log().is_none() => self.disk_health.maybe_quarantine(turn, partition),
             None => self.resign(turn, id, ErrorCode::NotLeaderOrFollower),

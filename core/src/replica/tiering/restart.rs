@@ -217,6 +217,34 @@ impl Partition {
         }
     }
 
+    /// Reports an elected leader that was put back with records below the remote log's start. The broker's other directory may have moved
+    /// that start past other records. Quarantines the log if all of it would be dropped, and then returns true.
+    pub(in crate::replica) fn check_put_back_log(&mut self, turn: &mut Turn<'_>) -> bool {
+        let is_due =
+            self.epoch_check.was_put_back && self.leading().is_none() && turn.can_quarantine();
+        let Some((log, remote)) = self
+            .log()
+            .filter(|_| is_due)
+            .zip(turn.image.remote_log(self.topic_id, self.number))
+        else {
+            return false;
+        };
+        if log.start() >= log.end().min(remote.start()) {
+            return false;
+        }
+        turn.notice(Notice::LogRolledBack {
+            partition: self.folder().into(),
+            leader_end: log.end(),
+            committed_end: remote.end(),
+        });
+        let is_dropped = log.end() < remote.end() || log.end() == remote.start();
+        if is_dropped {
+            let empty = recovery::beginning_at(log.oldest());
+            LogFiles::new(self).restart(turn, empty, true);
+        }
+        is_dropped
+    }
+
     /// Returns true if the log must not lead, because it does not have the remote log's last record.
     pub(in crate::replica) fn lacks_remote_records(
         &self,
