@@ -4,8 +4,10 @@ import shutil
 import subprocess
 import time
 
+import pytest
 from confluent_kafka import Consumer, TopicPartition
 
+from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from system.clients.librdkafka import commit, consume, create, produce, producer
 
@@ -167,3 +169,40 @@ def test_a_group_that_has_read_another_history_is_listed_with_the_loss(nodes, tm
     eventually("health lists the group", lambda: health(node)["groups_beyond_log_end"] == ["g:t-0"])
     run(node, "groups", "reset", "g", "--all-topics", "--to", "start").check_returncode()
     assert not health(node)["groups_beyond_log_end"]
+
+
+def test_a_committed_leader_epoch_is_compared_with_the_uploaded_record(nodes, tmp_path):
+    node = nodes(remote_log_storage_url=f"file://{tmp_path}/store", remote_log_manager_task_interval_ms=100)
+    create(node, "t", remote_storage_enable="true", local_retention_ms=1)
+    produce(node, "t", ["0"])
+    epoch = consume(node, "t", 1)[0].leader_epoch()
+    node.stop()
+    produce(node.start(), "t", ["second"])
+    eventually("it is uploaded", lambda: any(b"second" in it.read_bytes() for it in tmp_path.glob("store/*/t.*/0/*.segment")))
+    eventually("both are only in the store", lambda: all(int(it.stem) >= 2 for it in node.data.glob("t-0/*.log")))
+    for group, offset in ("right", 1), ("wrong", 2):
+        client = Consumer({"bootstrap.servers": node.address, "group.id": group})
+        commit(client, [TopicPartition("t", 0, offset, leader_epoch=epoch)])
+        client.close()
+    assert health(node)["groups_beyond_log_end"] == ["wrong:t-0"]
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_log_start_of_another_directory_is_reported(binary, tmp_path, count):
+    cluster = Cluster(binary, tmp_path, remote_log_storage_url=f"file://{tmp_path}/store").start()
+    node = cluster.nodes[3]
+    try:
+        run(node, "topics", "create", "t", "--replica-assignment", "3", "-c", "remote.storage.enable=true").check_returncode()
+        produce(cluster, "t", ["former"] * count)
+        node.stop()
+        node.data.rename(tmp_path / "former")
+        produce(node.start(), "t", ["between"] * 2)
+        run(node, "topics", "delete-records", "t", "--partition", "0", "--offset", "2").check_returncode()
+        node.stop()
+        shutil.rmtree(node.data)
+        (tmp_path / "former").rename(node.data)
+        produce(node.start(), "t", ["after"])
+        eventually("health fails", lambda: "t-0-rolled-back@3" in health(node)["unrecovered_replicas"])
+        assert any(b"former" in it.read_bytes() for it in node.data.glob("t-0*/*.log"))
+    finally:
+        cluster.close()

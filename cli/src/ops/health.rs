@@ -149,7 +149,7 @@ async fn observe(client: &mut Client, topics: Vec<Topic>) -> Result<Observed, Fa
 pub(crate) async fn check(client: &mut Client) -> Result<Report, Failure> {
     let topics = topics::every(client).await?;
     let seen = observe(client, topics).await?;
-    Ok(check_health(client, &seen).await)
+    Ok(check_health(client, &seen, false).await)
 }
 
 /// As [`check`], with the brokers, the quorum and the reassignments.
@@ -161,7 +161,7 @@ pub(crate) async fn overview(client: &mut Client) -> Result<Overview, Failure> {
         seen.controller = seen.brokers.controller;
     }
     let mut overview = Overview {
-        report: check_health(client, &seen).await,
+        report: check_health(client, &seen, true).await,
         is_quorum_denied: seen.is_quorum_denied,
         brokers: [seen.brokers.live, seen.brokers.dead].concat(),
         voters: seen.quorum.progress(&seen.quorum.voters),
@@ -183,7 +183,8 @@ fn problems(checks: &[(&'static str, bool)]) -> Vec<&'static str> {
     failed.map(|check| check.0).collect()
 }
 
-async fn check_health(client: &mut Client, seen: &Observed) -> Report {
+/// A check that `is_polled` reads no objects for groups, because the store may charge for each read.
+async fn check_health(client: &mut Client, seen: &Observed, is_polled: bool) -> Report {
     let partitions = check_partitions(client, &seen.topics, &seen.adding).await;
     let dead = ids(&seen.brokers.dead);
     let [
@@ -240,13 +241,16 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Report {
     )
     .await;
     unrecovered.extend(directories);
-    let has_loss = !unrecovered.is_empty() || !lost.is_empty();
+    let depth = groups_ahead::Depth {
+        has_loss: !unrecovered.is_empty() || !lost.is_empty(),
+        reads_objects: can_read_objects && !is_polled,
+    };
     let (groups_ahead, has_all_groups) = groups_ahead::find(
         client,
         &seen.live,
         &seen.topics,
         &seen.reports.listed(PENDING_OFFSETS),
-        has_loss,
+        depth,
     )
     .await;
     let unrecovered_objects = seen.reports.listed(UNRECOVERED_OBJECTS);

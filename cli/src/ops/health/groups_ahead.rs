@@ -4,10 +4,25 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Committed, Error, Topic, When};
 use highwater_core::Offset;
+use highwater_core::records::Header;
 use highwater_core::wire::generated::offset_fetch_response::OffsetFetchResponseGroup;
 
+use super::quarantined::READ_TIMEOUT;
 use crate::ops::{epochs, groups, share, topics};
 use crate::out::warn;
+
+/// ListOffsets' special timestamp for the start of the local log (KIP-405).
+const LOCAL_START: When = When::At(-4);
+
+/// How closely committed leader epochs are compared.
+#[derive(Clone, Copy)]
+pub(super) struct Depth {
+    /// An epoch that the log lacks counts too, because its group may have read another history. That is no evidence without a known loss:
+    /// a client can commit the epoch of a leader that never writes.
+    pub(super) has_loss: bool,
+    /// A leader knows only the epochs of its local log, so an earlier commit needs a read of its last record.
+    pub(super) reads_objects: bool,
+}
 
 /// An offset that was committed with the leader epoch of the last record read.
 struct EpochCommit {
@@ -40,21 +55,38 @@ impl EpochCommit {
             .any(|it| it.partition_index == self.partition && it.leader_epoch < self.epoch)
     }
 
+    fn offset_in(&self, offsets: &Committed) -> Option<Offset> {
+        offsets.get(&self.topic)?.get(&self.partition).copied()
+    }
+
+    /// Returns the epoch of the record before the offset, or the committed one if compaction has removed that record.
+    async fn read_epoch(&self, client: &mut Client) -> Option<i32> {
+        let read = client.fetch_partition(
+            (&self.topic, self.partition),
+            self.offset - 1,
+            1,
+            READ_TIMEOUT,
+        );
+        let batch = Header::parse(&read.await.ok()??.batches)?;
+        Some(if batch.base_offset < self.offset {
+            batch.leader_epoch
+        } else {
+            self.epoch
+        })
+    }
+
     fn key(&self) -> epochs::PartitionEpoch<'_> {
         (&self.topic, self.partition, self.epoch)
     }
 }
 
 /// Returns them as `GROUP:TOPIC-PARTITION`, and whether it has checked all groups. It warns if not.
-///
-/// With `has_loss`, a committed epoch that the log lacks counts too: that group may have read another history. It is no evidence by itself,
-/// because a client can commit the epoch of a leader that never writes.
 pub(super) async fn find(
     client: &mut Client,
     brokers: &[i32],
     topics: &[Topic],
     pending: &[String],
-    has_loss: bool,
+    depth: Depth,
 ) -> (Vec<String>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
@@ -83,18 +115,8 @@ pub(super) async fn find(
         .iter()
         .filter(|topic| consumed.contains(topics::name(topic)));
     let topics = Vec::from_iter(topics.cloned());
-    let mut ends = Committed::from_iter(
-        topics
-            .iter()
-            .map(|topic| (topics::name(topic).to_owned(), BTreeMap::new())),
-    );
-    for &broker in brokers {
-        // After a failure, the groups of this broker's partitions count as unchecked.
-        let led = client.offsets_on_broker(broker, &topics, When::End).await;
-        for (topic, offsets) in led.into_iter().flatten() {
-            ends.entry(topic).or_default().extend(offsets);
-        }
-    }
+    // After a failure, the groups of that broker's partitions count as unchecked.
+    let ends = offsets(client, brokers, &topics, When::End).await;
     let counts = BTreeMap::from_iter(
         topics
             .iter()
@@ -116,23 +138,13 @@ pub(super) async fn find(
         }
     }
     // A log that has grown back has its new records in a later epoch.
-    with_epochs.retain(|one| {
-        ends.get(&one.topic)
-            .and_then(|ends| ends.get(&one.partition))
-            >= Some(&one.offset)
-    });
-    let wanted = with_epochs.iter().map(EpochCommit::key).collect();
-    let epoch_ends = epochs::ends(client, (brokers, &topics), wanted).await;
-    for one in &with_epochs {
-        let Some(&(epoch, end)) = epoch_ends.get(&one.key()) else {
-            unchecked.insert(one.group.clone());
-            continue;
-        };
-        // The metadata was read before the offsets, so only the leader can confirm that an epoch has not begun.
-        let is_future = epoch < 0 && one.is_later_than(&topics);
-        let is_missing = (0..one.epoch).contains(&epoch);
-        if (0..one.offset).contains(&end) || is_future || has_loss && is_missing {
-            found.push(format!("{}:{}-{}", one.group, one.topic, one.partition));
+    with_epochs.retain(|one| one.offset_in(&ends) >= Some(one.offset));
+    let verdicts = compare_epochs(client, (brokers, &topics), &with_epochs, depth).await;
+    for (one, differs) in with_epochs.iter().zip(verdicts) {
+        match differs {
+            Some(true) => found.push(format!("{}:{}-{}", one.group, one.topic, one.partition)),
+            Some(false) => {}
+            None => _ = unchecked.insert(one.group.clone()),
         }
     }
     if !unchecked.is_empty() {
@@ -142,6 +154,56 @@ pub(super) async fn find(
         ));
     }
     (found, has_all_brokers && unchecked.is_empty())
+}
+
+/// Returns for each commit whether its group has read other records than the log has, or `None` after a failure.
+async fn compare_epochs(
+    client: &mut Client,
+    (brokers, topics): (&[i32], &[Topic]),
+    commits: &[EpochCommit],
+    depth: Depth,
+) -> Vec<Option<bool>> {
+    let wanted = commits.iter().map(EpochCommit::key).collect();
+    let ends = epochs::ends(client, (brokers, topics), wanted).await;
+    let (mut local_starts, mut starts) = (Committed::new(), Committed::new());
+    if depth.reads_objects && !commits.is_empty() {
+        local_starts = offsets(client, brokers, topics, LOCAL_START).await;
+        starts = offsets(client, brokers, topics, When::Start).await;
+    }
+    let mut differs = async |one: &EpochCommit| {
+        let &(mut epoch, end) = ends.get(&one.key())?;
+        // The metadata was read before the offsets, so only the leader can confirm that an epoch has not begun.
+        if (0..one.offset).contains(&end) || epoch < 0 && one.is_later_than(topics) {
+            return Some(true);
+        }
+        if depth.reads_objects
+            && (0..=one.offset_in(&local_starts)?).contains(&end)
+            && one.offset_in(&starts)? < one.offset
+        {
+            epoch = one.read_epoch(client).await?;
+        }
+        Some(epoch > one.epoch || depth.has_loss && (0..one.epoch).contains(&epoch))
+    };
+    let mut verdicts = Vec::new();
+    for one in commits {
+        verdicts.push(differs(one).await);
+    }
+    verdicts
+}
+
+async fn offsets(client: &mut Client, brokers: &[i32], topics: &[Topic], when: When) -> Committed {
+    let mut all = Committed::from_iter(
+        topics
+            .iter()
+            .map(|topic| (topics::name(topic).to_owned(), BTreeMap::new())),
+    );
+    for &broker in brokers {
+        let led = client.offsets_on_broker(broker, topics, when).await;
+        for (topic, offsets) in led.into_iter().flatten() {
+            all.entry(topic).or_default().extend(offsets);
+        }
+    }
+    all
 }
 
 /// Adds an entry of [`highwater_core::health::PENDING_OFFSETS`].

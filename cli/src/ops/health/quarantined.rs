@@ -17,7 +17,7 @@ use crate::ops::topics;
 use crate::out::warn;
 
 /// How long a leader may take to read an object.
-const READ_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An entry of [`highwater_core::health::QUARANTINED_REPLICAS`].
 struct Directory<'a> {
