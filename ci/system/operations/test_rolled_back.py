@@ -206,3 +206,23 @@ def test_a_log_start_of_another_directory_is_reported(binary, tmp_path, count):
         assert any(b"former" in it.read_bytes() for it in node.data.glob("t-0*/*.log"))
     finally:
         cluster.close()
+
+
+def test_a_returned_follower_keeps_a_log_that_its_leader_has_passed(binary, tmp_path):
+    cluster = Cluster(binary, tmp_path, min_insync_replicas=1).start()
+    leader, node = cluster.nodes[1], cluster.nodes[3]
+    try:
+        run(leader, "topics", "create", "t", "--replica-assignment", "1:3").check_returncode()
+        produce(cluster, "t", ["former"])
+        node.stop()
+        node.data.rename(tmp_path / "former")
+        produce(node.start(), "t", ["between"] * 2)
+        node.stop()
+        run(leader, "topics", "delete-records", "t", "--partition", "0", "--offset", "3").check_returncode()
+        shutil.rmtree(node.data)
+        (tmp_path / "former").rename(node.data)
+        node.start()
+        eventually("it is kept", lambda: any(b"former" in it.read_bytes() for it in node.data.glob("t-0*-overruled/*.log")))
+        eventually("health passes", lambda: health(leader)["healthy"])
+    finally:
+        cluster.close()

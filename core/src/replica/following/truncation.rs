@@ -170,7 +170,7 @@ fn is_emptied_and_overtaken(
         && (turn.image.remote_log(part.topic_id, part.partition)).is_none_or(|remote| log.start() > remote.end())
 }
 
-/// Case 1, for a log from before the election or the recovery whose offsets the leader has deleted or uploaded.
+/// Case 1, for a log from before the election, the recovery or the restore whose offsets the leader has deleted or uploaded.
 fn is_uncomparable(
     turn: &Turn<'_>,
     partition: &Partition,
@@ -185,10 +185,16 @@ fn is_uncomparable(
         partition.epoch_check,
         unclean_epoch(turn, part.topic_id, part.partition),
     );
+    // Uploaded records are compared with their objects instead.
+    let is_deleted = (turn.image.remote_log(part.topic_id, part.partition))
+        .is_some_and(|remote| log.end() <= remote.start())
+        || part.error_code == ErrorCode::OffsetOutOfRange.code();
     codes.map(ErrorCode::code).contains(&part.error_code)
         && log.end() <= part.log_start
         && (log.last_epoch()).is_some_and(|last| {
-            !check.has_rejoined && last < elected || check.may_have_forked && check.predates_join
+            !check.has_rejoined && last < elected
+                || check.may_have_forked && check.predates_join
+                || check.was_put_back && is_deleted
         })
 }
 

@@ -117,7 +117,7 @@ impl Replicas {
         }
         let partition = self.table.partition_mut(id);
         report_if_behind_election(turn, partition, placed);
-        if placed.leader == Some(me) && partition.check_put_back_log(turn) {
+        if placed.leader == Some(me) && partition.check_deleted_range(turn, placed) {
             return self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
         }
         match placed.leader {

@@ -217,32 +217,41 @@ impl Partition {
         }
     }
 
-    /// Reports an elected leader that was put back with records below the remote log's start. The broker's other directory may have moved
-    /// that start past other records. Quarantines the log if all of it would be dropped, and then returns true.
-    pub(in crate::replica) fn check_put_back_log(&mut self, turn: &mut Turn<'_>) -> bool {
-        let is_due =
-            self.epoch_check.was_put_back && self.leading().is_none() && turn.can_quarantine();
+    /// Checks an elected leader for records below the remote log's start, which another history may have moved past its own records.
+    /// Reports a log that was put back. Quarantines one that would be dropped whole, and then returns true.
+    pub(in crate::replica) fn check_deleted_range(
+        &mut self,
+        turn: &mut Turn<'_>,
+        placed: &PartitionImage,
+    ) -> bool {
+        let is_due = self.leading().is_none() && turn.can_quarantine();
+        let remote = turn.image.remote_log(self.topic_id, self.number);
         let Some((log, remote)) = self
             .log()
-            .filter(|_| is_due)
-            .zip(turn.image.remote_log(self.topic_id, self.number))
+            .zip(remote)
+            .filter(|(log, remote)| is_due && log.start() < log.end().min(remote.start()))
         else {
             return false;
         };
-        if log.start() >= log.end().min(remote.start()) {
-            return false;
+        let was_put_back = self.epoch_check.was_put_back;
+        if was_put_back {
+            turn.notice(Notice::LogRolledBack {
+                partition: self.folder().into(),
+                leader_end: log.end(),
+                committed_end: remote.end(),
+            });
         }
-        turn.notice(Notice::LogRolledBack {
-            partition: self.folder().into(),
-            leader_end: log.end(),
-            committed_end: remote.end(),
-        });
-        let is_dropped = log.end() < remote.end() || log.end() == remote.start();
-        if is_dropped {
+        // A recovery has its own comparison, and a backup's records may simply have expired.
+        let is_unclean = log
+            .last_epoch()
+            .is_some_and(|last| last < placed.unclean_epoch && !placed.was_recovered_since(last));
+        let must_keep = (was_put_back || is_unclean)
+            && (log.end() < remote.end() || log.end() == remote.start());
+        if must_keep {
             let empty = recovery::beginning_at(log.oldest());
             LogFiles::new(self).restart(turn, empty, true);
         }
-        is_dropped
+        must_keep
     }
 
     /// Returns true if the log must not lead, because it does not have the remote log's last record.
