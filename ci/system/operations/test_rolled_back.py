@@ -212,11 +212,11 @@ def test_a_returned_follower_keeps_a_log_that_its_leader_has_passed(binary, tmp_
     cluster = Cluster(binary, tmp_path, min_insync_replicas=1).start()
     leader, node = cluster.nodes[1], cluster.nodes[3]
     try:
-        run(leader, "topics", "create", "t", "--replica-assignment", "1:3").check_returncode()
+        run(leader, "topics", "create", "t", "--replica-assignment", "1:3", "-c", "segment.bytes=1048576").check_returncode()
         produce(cluster, "t", ["former"])
         node.stop()
         node.data.rename(tmp_path / "former")
-        produce(node.start(), "t", ["between"] * 2)
+        produce(node.start(), "t", ["between" * 100_000] * 3)
         node.stop()
         run(leader, "topics", "delete-records", "t", "--partition", "0", "--offset", "3").check_returncode()
         shutil.rmtree(node.data)

@@ -155,7 +155,7 @@ fn write_note(note: &Note) {
                 folder,
                 leader_end,
                 end,
-                "an unclean election chose a shorter log, the leader has lost records or has another batch at leader_end, or the logs start at different offsets after a recovery; quarantining this replica and copying the log from the leader; see docs/operations.md#quarantined-directories"
+                "an unclean election chose a shorter log, the leader has lost records or has another batch at leader_end, or the logs start at different offsets after a recovery or a restore; quarantining this replica and copying the log from the leader; see docs/operations.md#quarantined-directories"
             );
         }
         Note::CopyRestarted { folder, end } => info!(

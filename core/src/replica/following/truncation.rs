@@ -59,7 +59,9 @@ pub(in crate::replica) fn reconcile(
         let (leader_end, end) = (part.log_start, log.end());
         let is_accepted = unclean_epoch(turn, part.topic_id, part.partition) > 0
             && !partition.epoch_check.has_rejoined;
-        if is(ErrorCode::OffsetOutOfRange) && end > part.log_start && !is_accepted {
+        // Unused objects may still have other records at its offsets, and the health check cannot read those.
+        let is_passed = partition.epoch_check.was_put_back && ends_before_remote(turn, log, part);
+        if (is(ErrorCode::OffsetOutOfRange) && end > part.log_start || is_passed) && !is_accepted {
             report_rollback(turn, partition, part.high_watermark.max(leader_end));
         }
         return Err(Fault::Overruled { leader_end, end });
@@ -186,8 +188,7 @@ fn is_uncomparable(
         unclean_epoch(turn, part.topic_id, part.partition),
     );
     // Uploaded records are compared with their objects instead.
-    let is_deleted = (turn.image.remote_log(part.topic_id, part.partition))
-        .is_some_and(|remote| log.end() <= remote.start())
+    let is_deleted = ends_before_remote(turn, log, part)
         || part.error_code == ErrorCode::OffsetOutOfRange.code();
     codes.map(ErrorCode::code).contains(&part.error_code)
         && log.end() <= part.log_start
@@ -196,6 +197,11 @@ fn is_uncomparable(
                 || check.may_have_forked && check.predates_join
                 || check.was_put_back && is_deleted
         })
+}
+
+fn ends_before_remote(turn: &Turn<'_>, log: &Log, part: &FetchedPartition) -> bool {
+    (turn.image.remote_log(part.topic_id, part.partition))
+        .is_some_and(|remote| log.end() <= remote.start())
 }
 
 /// Returns the offset to which a follower truncates. `epoch` is the leader's largest that is not above the follower's last, and ends at `end`

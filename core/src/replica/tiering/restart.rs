@@ -404,11 +404,18 @@ impl Tiering {
                 restart.has_diverged = epochs.is_some_and(|(own, uploaded)| own < uploaded);
             }
             (Phase::ComparingLast(last), result) => {
-                // With another epoch, it is an ordinary uncommitted tail, or the next comparison finds it.
+                // With another epoch, it is an ordinary uncommitted tail, or the next comparison finds it. But a log that was put back may
+                // have an acknowledged tail.
                 let epoch = partition.log().and_then(Log::last_epoch);
                 restart.is_last_batch_compared = true;
-                restart.has_last_copy |= uploaded_batch(result, last.base_offset)
-                    .is_some_and(|it| Some(it.leader_epoch) == epoch && last.contradicts(&it));
+                restart.has_last_copy |=
+                    uploaded_batch(result, last.base_offset).is_some_and(|it| {
+                        if Some(it.leader_epoch) == epoch {
+                            last.contradicts(&it)
+                        } else {
+                            partition.epoch_check.was_put_back
+                        }
+                    });
             }
             (Phase::Verifying(end), _) => {
                 restart.checked_end = end;
