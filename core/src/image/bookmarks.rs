@@ -5,6 +5,7 @@
 
 use alloc::string::String;
 
+use super::lineage::Lineage;
 use super::state::Image;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::ids::{BrokerId, MetaIndex};
@@ -17,6 +18,15 @@ pub(crate) struct Bookmark {
     pub(crate) is_replaced: bool,
     /// The last bookmark of a replaced directory, while a partition may await its return.
     pub(crate) lost: Option<MetaIndex>,
+}
+
+impl Lineage {
+    /// A partition now awaits the broker's present directory. The bookmark of an earlier lost one would let a snapshot of this one pass.
+    pub(super) fn on_last_copy_lost(&mut self, broker: BrokerId) {
+        if let Some(known) = self.bookmarks.get_mut(&broker).filter(|it| !it.is_replaced) {
+            known.lost = Some(known.index);
+        }
+    }
 }
 
 impl Image {

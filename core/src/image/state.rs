@@ -204,6 +204,7 @@ impl Image {
                     record.partition,
                 ) {
                     partition.last_in_sync = Some((BrokerId(record.broker_id), record.holder));
+                    self.lineage.on_last_copy_lost(BrokerId(record.broker_id));
                 }
             }
             Record::ElectedEnd(record) => self.apply_elected_end(record),
@@ -397,6 +398,7 @@ impl Image {
         if let Some(isr) = &record.isr {
             partition.last_in_sync = match partition.isr[..] {
                 [last] if isr.is_empty() => {
+                    self.lineage.on_last_copy_lost(last);
                     let broker = self.brokers.get(&last);
                     broker.map(|broker| (last, broker.directory))
                 }

@@ -583,6 +583,37 @@ fn a_snapshot_is_reported_also_after_a_start_on_an_empty_disk() {
 }
 
 #[test]
+fn an_earlier_disk_loss_does_not_hide_a_snapshot() {
+    simulation()
+        .set("default.replication.factor", "1")
+        .set("min.insync.replicas", "1")
+        .nodes(2)
+        .configure(|settings| separate_roles(settings, 1))
+        .run(async |cluster| {
+            let write_and_lose = async |topic| {
+                cluster.produce(topic, "key", "value").await;
+                sleep(4 * SECOND).await;
+                stop(&cluster, &[2]).await;
+                fault::wipe(cluster.machine(2));
+                cluster.restart(2);
+                sleep(5 * SECOND).await;
+            };
+            write_and_lose("old").await;
+            cluster.create_topic("t", 1, &[]).await;
+            sleep(4 * SECOND).await;
+            let snapshot = fault::copy_disk(cluster.machine(2));
+            write_and_lose("t").await;
+            stop(&cluster, &[2]).await;
+            restore(&cluster, &[2], &[snapshot]);
+            sleep(5 * SECOND).await;
+            assert_eq!(
+                reported(&cluster, 2, UNRECOVERED).await,
+                "broker.2-rolled-back"
+            );
+        });
+}
+
+#[test]
 fn one_brokers_report_of_later_metadata_suspends_retention_everywhere_while_it_is_down() {
     let simulation = simulation().topic("t", 1).set("min.insync.replicas", "1");
     simulation
