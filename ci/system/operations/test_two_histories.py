@@ -257,7 +257,9 @@ def test_the_reader_marker_stays_while_another_history_or_a_backup_may_need_it(b
         other = tmp_path / "store" / recover(node)["join_id"].removeprefix("join-") / "markers" / "history.1.1.1"
         other.touch()
         node.start().says("remote_store_shared")
-        reader = eventually("it reads the former objects", lambda: next(tmp_path.glob("store/*/markers/reader.*"), None))
+        # The full name, because the store first writes a temporary file with a suffix.
+        pattern = f"store/*/markers/reader.{other.parts[-3]}"
+        reader = eventually("it reads the former objects", lambda: next(tmp_path.glob(pattern), None))
         delete(node, "t")
         for topic in "first", "second":
             upload(topic)
