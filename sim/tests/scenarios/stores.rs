@@ -349,6 +349,30 @@ fn the_holder_of_a_lost_object_leads_until_it_has_uploaded_it_again() {
 }
 
 #[test]
+fn a_restarted_follower_whose_whole_log_is_uploaded_replaces_a_lost_object() {
+    simulation().run(async |cluster| {
+        create(&cluster, &[("local.retention.bytes", "-1")]).await;
+        produce(&cluster, 4).await;
+        let (follower, first) = (cluster.leader("t", 0).await % 3 + 1, keys().remove(0));
+        cluster.crash(follower);
+        configure(&cluster, "local.retention.bytes", "0")
+            .await
+            .unwrap();
+        produce(&cluster, 1).await;
+        until(async || local_start(&cluster).await == 4).await;
+        let (other, segment) = (
+            cluster.machine(follower % 3 + 1),
+            format!("/data/t-0/{:020}.log", 0),
+        );
+        until(async || fault::content(other, segment.as_ref()).is_err()).await;
+        store::replace(&first, None);
+        cluster.restart(follower);
+        until(async || keys().len() == 2).await;
+        assert_eq!(offsets(&cluster).await, Vec::from_iter(0..5));
+    });
+}
+
+#[test]
 fn a_replica_that_moves_away_quarantines_the_last_copy_of_an_object() {
     simulation().run(async |cluster| {
         let (leader, holder) = leave_last_copy_to_a_follower(&cluster).await;

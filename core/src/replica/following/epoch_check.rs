@@ -179,7 +179,8 @@ pub(super) fn check_epochs(
         (None, None)
             if part.error_code == ErrorCode::OffsetMovedToTieredStorage.code()
                 && check.may_have_forked
-                && log.end() <= part.log_start =>
+                && log.end() <= part.log_start
+                && !partition.continues_remote_at(turn.image, part.log_start) =>
         {
             return Ok(Some(NextStep::RestartAfterRemote));
         }

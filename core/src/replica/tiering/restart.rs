@@ -39,6 +39,8 @@ pub(super) struct Restart {
     compared_end: Offset,
     /// The last batch of a log that may be of another history has been compared too.
     is_last_batch_compared: bool,
+    /// A compared batch differs from the uploaded one, even if that is only an uncommitted tail.
+    differs: bool,
     /// A leader that lacked some of them has uploaded others in their place.
     has_diverged: bool,
     /// The inherited object that this leader continues ends within a transaction, or that is unknown.
@@ -78,6 +80,20 @@ impl Partition {
         // The log that was compared may have been replaced since.
         let (log, last) = (self.log()?, restart.compared_end - 1);
         (must_fail && (log.start()..log.end()).contains(&last)).then_some(last)
+    }
+
+    /// Returns true if the log ends at `leader_start`, and the comparison with the objects has found no difference. Such a follower keeps
+    /// its log, from which it can replace a lost object.
+    pub(in crate::replica) fn continues_remote_at(
+        &self,
+        image: &Image,
+        leader_start: Offset,
+    ) -> bool {
+        self.log().is_some_and(|log| log.end() == leader_start)
+            && self.remote_end() >= Some(leader_start)
+            && (self.tier.as_ref())
+                .is_some_and(|tier| tier.restart.phase == Phase::Idle && !tier.restart.differs)
+            && self.next_comparison(image).is_none()
     }
 
     /// Returns the read that shows whether the last committed record was uploaded, unless the metadata does. If it was, so were all
@@ -330,6 +346,13 @@ impl Tiering {
     ) {
         let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
+        // The next Fetch response ends the probe.
+        if partition.following().is_some()
+            && partition.epoch_check.is_probing()
+            && start.is_some_and(|start| partition.continues_remote_at(image, start))
+        {
+            return;
+        }
         let verifies = turn.can_quarantine();
         mutant!(DroppedObjectsUnchecked => verifies = false);
         let comparison = partition.next_comparison(image).filter(|_| verifies);
@@ -398,8 +421,9 @@ impl Tiering {
                 let own = partition.log().and_then(|log| log.epochs.at(offset));
                 let epochs = own.zip(uploaded_batch(result, offset).map(|it| it.leader_epoch));
                 restart.compared_end = offset + 1;
-                restart.has_last_copy |= is_lost && partition.start() <= offset
-                    || epochs.is_some_and(|(own, uploaded)| own != uploaded);
+                let differs = epochs.is_some_and(|(own, uploaded)| own != uploaded);
+                restart.differs |= differs;
+                restart.has_last_copy |= differs || is_lost && partition.start() <= offset;
                 // Only corruption can make the local epoch the later one.
                 restart.has_diverged = epochs.is_some_and(|(own, uploaded)| own < uploaded);
             }
@@ -408,14 +432,13 @@ impl Tiering {
                 // have an acknowledged tail.
                 let epoch = partition.log().and_then(Log::last_epoch);
                 restart.is_last_batch_compared = true;
-                restart.has_last_copy |=
-                    uploaded_batch(result, last.base_offset).is_some_and(|it| {
-                        if Some(it.leader_epoch) == epoch {
-                            last.contradicts(&it)
-                        } else {
-                            partition.epoch_check.was_put_back
-                        }
-                    });
+                if let Some(uploaded) = uploaded_batch(result, last.base_offset) {
+                    let is_same_epoch = Some(uploaded.leader_epoch) == epoch;
+                    let differs = !is_same_epoch || last.contradicts(&uploaded);
+                    restart.differs |= differs;
+                    restart.has_last_copy |=
+                        differs && (is_same_epoch || partition.epoch_check.was_put_back);
+                }
             }
             (Phase::Verifying(end), _) => {
                 restart.checked_end = end;
