@@ -176,7 +176,7 @@ async fn run_node(
         incarnations.earlier(),
         limit_cap,
     )
-    .after_bookmarks(bookmark.reached())
+    .after_bookmarks(bookmark.reached(), bookmark.is_put_back)
     .after_recovery(bookmark.recovered_at());
     let sync_times = storage.sync_times();
     let guests = ConnectionLimits::new(settings.max_connections.clone(), descriptors.connections);

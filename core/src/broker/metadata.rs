@@ -166,8 +166,11 @@ impl Broker {
             }
         }
         if joined {
-            self.replicas
-                .on_registered(turn, &self.session.earlier_bookmarks);
+            self.replicas.on_registered(
+                turn,
+                &self.session.earlier_bookmarks,
+                self.session.is_put_back,
+            );
             self.announce(turn);
         } else {
             for &(topic, number) in &delta.partitions {
@@ -226,8 +229,11 @@ impl Broker {
         let updates_roles = true;
         mutant!(RestoredIgnored => updates_roles = false);
         if joined {
-            self.replicas
-                .on_registered(turn, &self.session.earlier_bookmarks);
+            self.replicas.on_registered(
+                turn,
+                &self.session.earlier_bookmarks,
+                self.session.is_put_back,
+            );
         } else if updates_roles {
             self.replicas.on_all_partitions(turn);
         }

@@ -96,6 +96,14 @@ impl Image {
         bookmark.copied().filter(|bookmark| bookmark.index > index)
     }
 
+    /// Returns true if a broker has run on another directory since it wrote these bookmarks, and has reported none since. Unstable.
+    #[doc(hidden)]
+    pub fn has_run_elsewhere(&self, broker: BrokerId, bookmarks: &[String]) -> bool {
+        self.index_of_bookmarks(bookmarks)
+            .and_then(|found| self.bookmark_after(broker, found))
+            .is_some_and(|expected| expected.is_replaced)
+    }
+
     /// Returns true if a broker's bookmark of `index` has yet to be recorded.
     pub(crate) fn is_new_bookmark(&self, broker: BrokerId, index: MetaIndex) -> bool {
         self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION

@@ -41,6 +41,8 @@ pub(crate) struct Session {
     pub(crate) recovered_at: Option<u64>,
     /// The bookmarks that earlier processes have left in the data directory.
     pub(crate) earlier_bookmarks: Vec<String>,
+    /// An earlier process has found that the directory was put back, and has not compared all of its logs.
+    pub(crate) is_put_back: bool,
     /// This process's latest.
     pub(crate) bookmark: Option<MetaIndex>,
 }
@@ -56,6 +58,7 @@ impl Default for Session {
             incarnations: Vec::new(),
             recovered_at: None,
             earlier_bookmarks: Vec::new(),
+            is_put_back: false,
             bookmark: None,
         }
     }

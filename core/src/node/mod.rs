@@ -161,9 +161,15 @@ impl Node {
         self
     }
 
-    /// Gives the [bookmarks](Image::bookmark) that earlier processes have left in the data directory. Unstable.
+    /// Gives the [bookmarks](Image::bookmark) that earlier processes have left in the data directory. `is_put_back`: one of them has found
+    /// that the broker [had run elsewhere](Image::has_run_elsewhere), and has not compared all logs. Unstable.
     #[doc(hidden)]
-    pub fn after_bookmarks(mut self, bookmarks: Vec<alloc::string::String>) -> Self {
+    pub fn after_bookmarks(
+        mut self,
+        bookmarks: Vec<alloc::string::String>,
+        is_put_back: bool,
+    ) -> Self {
+        self.broker.session.is_put_back = is_put_back;
         self.broker.session.earlier_bookmarks = bookmarks;
         self
     }

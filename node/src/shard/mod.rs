@@ -173,6 +173,7 @@ impl Shard {
             };
             self.take_turn(event).await?;
             self.own.bookmark.follow_writes(self.node.image());
+            (self.own.bookmark).follow_isrs(self.node.image(), self.own.settings.config.broker);
             if let Some(checks) = &mut self.checks
                 && let Err(what) = checks.check_in_turns(&self.node)
             {
@@ -222,10 +223,11 @@ impl Shard {
 
     /// Compares the data directory with the metadata, once all logs are open.
     fn check_bookmarks(&mut self) {
-        let former = self
-            .own
-            .bookmark
-            .check(self.node.image(), self.own.events.clone());
+        let former = self.own.bookmark.check(
+            self.node.image(),
+            self.own.settings.config.broker,
+            self.own.events.clone(),
+        );
         self.storage.quarantine_strays(former);
         if self.own.bookmark.is_lacking {
             tracing::error!(

@@ -8,9 +8,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use highwater_core::MetaIndex;
 use highwater_core::live::Event;
 use highwater_core::metadata::Image;
+use highwater_core::{BrokerId, MetaIndex};
 use tokio::sync::mpsc;
 
 use crate::io::disk::{self, File, Open};
@@ -21,6 +21,10 @@ const PREFIX: &str = "highwater-bookmark.";
 
 /// Contains the latest bookmark. A copy over the directory leaves the later empty files, but overwrites this one.
 const POSITION: &str = "highwater-position";
+
+/// Says that the broker has run on another directory, until all its replicas are in their ISRs again. The metadata shows that only until
+/// the next bookmark.
+const PUT_BACK: &str = "highwater-put-back";
 
 /// Follows the cluster's id in an [`Image::bookmark`]. A file's name has a dot in its place.
 const SEPARATOR: &str = "/markers/";
@@ -37,6 +41,7 @@ struct Request {
     index: MetaIndex,
     /// How long after the previous bookmark it is due.
     interval: Duration,
+    is_put_back: bool,
 }
 
 #[derive(Debug, Default)]
@@ -52,6 +57,10 @@ pub(crate) struct Bookmark {
     requested: Option<MetaIndex>,
     /// A log was written since the last request.
     pub(crate) has_writes: bool,
+    /// The directory has [`PUT_BACK`], or gets it with its next bookmark.
+    pub(crate) is_put_back: bool,
+    /// The metadata in which the ISRs were last checked for that.
+    isr_checked: Option<MetaIndex>,
 }
 
 impl Bookmark {
@@ -65,6 +74,7 @@ impl Bookmark {
         Self {
             position: String::from_utf8_lossy(&position).into_owned(),
             data: data.to_path_buf(),
+            is_put_back: entries.iter().any(|it| it.name == PUT_BACK),
             earlier: names.map(|name| name.replacen('.', SEPARATOR, 1)).collect(),
             ..Self::default()
         }
@@ -123,14 +133,21 @@ impl Bookmark {
 
     /// Looks for the earlier bookmarks in metadata that is up to date. Unless that lacks one, new ones replace them from now on.
     /// Returns the files of the clusters that this one was recovered from, for [`super::unrecovered::watch`].
-    pub(crate) fn check(&mut self, image: &Image, written: Sender<Event>) -> Vec<String> {
+    pub(crate) fn check(
+        &mut self,
+        image: &Image,
+        me: BrokerId,
+        written: Sender<Event>,
+    ) -> Vec<String> {
+        let is_marked = self.is_put_back;
+        self.is_put_back |= image.has_run_elsewhere(me, &self.reached());
         let prefix = format!("{}{SEPARATOR}", image.cluster_id.unwrap_or_default());
         let (own, former): (Vec<_>, Vec<_>) =
             (self.earlier.drain(..)).partition(|bookmark| bookmark.starts_with(&prefix));
         self.is_lacking = own.iter().any(|bookmark| image.lacks_bookmark(bookmark));
         if !self.is_lacking {
             let (writer, queue) = mpsc::unbounded_channel();
-            task::spawn(write(self.data.clone(), own, queue, written));
+            task::spawn(write(self.data.clone(), own, is_marked, queue, written));
             self.writer = Some(writer);
             self.advance(image);
         }
@@ -150,6 +167,22 @@ impl Bookmark {
         }
     }
 
+    /// Removes [`PUT_BACK`] once every replica has been compared with its leader.
+    pub(crate) fn follow_isrs(&mut self, image: &Image, me: BrokerId) {
+        if self.is_put_back
+            && self.writer.is_some()
+            && self.isr_checked.replace(image.index) != Some(image.index)
+        {
+            let mut partitions = image.topics.values().flat_map(|topic| &topic.partitions);
+            if partitions
+                .all(|it| !it.replicas.contains(&me) || it.leader.is_some() && it.isr.contains(&me))
+            {
+                self.is_put_back = false;
+                self.advance(image);
+            }
+        }
+    }
+
     fn request(&mut self, image: &Image, interval: Duration) {
         if let Some(writer) = &self.writer
             && let Some(bookmark) = image.bookmark()
@@ -159,6 +192,7 @@ impl Bookmark {
                 bookmark,
                 index,
                 interval,
+                is_put_back: self.is_put_back,
             });
         }
     }
@@ -182,6 +216,7 @@ fn file_name(bookmark: &str) -> String {
 async fn write(
     data: PathBuf,
     mut stored: Vec<String>,
+    mut is_marked: bool,
     mut queue: mpsc::UnboundedReceiver<Request>,
     written: Sender<Event>,
 ) {
@@ -205,6 +240,9 @@ async fn write(
                 () = clock::sleep(due.saturating_sub(clock::mono())) => break,
             }
         }
+        if is_marked && !latest.is_put_back {
+            is_marked = disk::remove_file(&data.join(PUT_BACK)).await.is_err();
+        }
         if complete == Some(latest.index) {
             continue;
         }
@@ -212,6 +250,10 @@ async fn write(
         stored.retain(|earlier| *earlier != latest.bookmark);
         stored.push(latest.bookmark.clone());
         let created = async {
+            if latest.is_put_back {
+                is_marked = true;
+                create_empty(&data, PUT_BACK).await?;
+            }
             create(&data, &latest.bookmark).await?;
             super::replace(&data.join(POSITION), latest.bookmark.as_bytes()).await
         }
@@ -234,8 +276,11 @@ async fn write(
 }
 
 async fn create(data: &Path, bookmark: &str) -> io::Result<()> {
-    let path = data.join(file_name(bookmark));
-    let file = File::open_in_background(&path, Open::Create).await?;
+    create_empty(data, &file_name(bookmark)).await
+}
+
+async fn create_empty(data: &Path, name: &str) -> io::Result<()> {
+    let file = File::open_in_background(&data.join(name), Open::Create).await?;
     file.sync().await?;
     disk::sync_dir(data).await
 }

@@ -473,7 +473,11 @@ fn a_broker_reports_its_snapshot_if_a_partition_relies_on_it() {
 
 #[test]
 fn undoing_a_restore_neither_deletes_nor_truncates_the_later_records() {
-    for (replicas, suffix) in [(&[3][..], "-stray/0"), (&[3, 2], "-overruled/0")] {
+    for (replicas, restarts, suffix) in [
+        (&[3][..], false, "-stray/0"),
+        (&[3, 2], false, "-overruled/0"),
+        (&[3, 2], true, "-overruled/0"),
+    ] {
         let simulation = Simulation::new().seeds(1).nodes(4).topic("t", 1);
         simulation
             .configure(|settings| separate_roles(settings, 1))
@@ -493,9 +497,24 @@ fn undoing_a_restore_neither_deletes_nor_truncates_the_later_records() {
                 sleep(5 * SECOND).await;
                 move_to(&cluster, replicas).await;
                 stop(&cluster, &[2]).await;
+                if restarts {
+                    stop(&cluster, &[3]).await;
+                }
                 restore(&cluster, &[2], &[latest]);
                 sleep(5 * SECOND).await;
+                if restarts {
+                    stop(&cluster, &[2]).await;
+                    cluster.restart(3);
+                    until(async || cluster.leader("t", 0).await == 3).await;
+                    cluster.restart(2);
+                    sleep(5 * SECOND).await;
+                }
                 let files = fault::files(cluster.machine(2));
+                assert!(
+                    !files
+                        .iter()
+                        .any(|(path, _)| path.ends_with("highwater-put-back"))
+                );
                 assert!(
                     files
                         .iter()

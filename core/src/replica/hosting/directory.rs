@@ -9,17 +9,16 @@ use crate::note::Notice;
 use crate::turn::Turn;
 use crate::wire::Str;
 
-/// Reports a directory with these `bookmarks` if it went back. Returns true if the broker has run on another directory since.
-pub(super) fn check_directory(turn: &mut Turn<'_>, bookmarks: &[String]) -> bool {
+/// Reports a directory with these `bookmarks` if it went back.
+pub(super) fn check_directory(turn: &mut Turn<'_>, bookmarks: &[String]) {
     let (broker, found) = (turn.me(), turn.image.index_of_bookmarks(bookmarks));
     let Some(expected) = found.and_then(|found| turn.image.bookmark_after(broker, found)) else {
-        return false;
+        return;
     };
     let went_back = !expected.is_replaced || expected.lost > found;
     if went_back && let Some(partition) = dependent_partition(turn.image, broker) {
         turn.notice(Notice::BrokerRolledBack { broker, partition });
     }
-    expected.is_replaced
 }
 
 /// Returns a partition that still takes the broker's replica for complete, because no other has taken over.
