@@ -10,6 +10,8 @@ from system.clients.librdkafka import cluster as metadata
 from system.clients.librdkafka import consume, create, delete, produce, producer, watermarks
 from system.operations.recovery import accept_later_metadata, await_isr, health, recover, recover_all, values
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def cluster(binary, tmp_path):

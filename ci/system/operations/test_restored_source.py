@@ -7,6 +7,8 @@ import pytest
 from support.node import Node, eventually, steady_port
 from system.clients.librdkafka import consume, create, produce, producer, watermarks
 
+pytestmark = pytest.mark.long
+
 
 def run(node, *words, code=0):
     done = subprocess.run([node.binary, *words, "-b", node.address], capture_output=True, text=True, timeout=60, check=False)

@@ -10,6 +10,8 @@ from system.clients.librdkafka import cluster as metadata
 from system.clients.librdkafka import create, delete, produce
 from system.operations.recovery import await_isr, health, link, recover, values
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def cluster(binary, tmp_path):
