@@ -103,6 +103,8 @@ pub enum Effect {
         /// Recorded in the new directory.
         topic_id: Uuid,
     },
+    /// Keeps the segments with records below this offset for an operator, before a later [`SegmentOp::Trim`] deletes them. Not answered.
+    KeepSegments(LogId, Offset),
     /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Event::Scanned`, once; a crash loses the answer.
     Scan(ReadId, alloc::boxed::Box<crate::scan::Scan>),
     /// Creates an empty object with this key in the object store, and then lists its directory. Answered by `Event::Remote`, once, as

@@ -129,6 +129,14 @@ pub async fn rename(from: &Path, to: &Path) -> io::Result<()> {
     })
 }
 
+/// Gives a file a second name. Durable once that name's directory is synced.
+///
+/// # Errors
+/// `NotFound`, `AlreadyExists`, or the file system has no hard links.
+pub async fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
+    fs::hard_link(from, to).map_err(|e| named("link", to.display(), e))
+}
+
 /// Makes the directory's entries durable (fsync of the directory): creations, renames and removals so far.
 ///
 /// # Errors

@@ -143,6 +143,17 @@ pub async fn rename(from: &Path, to: &Path) -> io::Result<()> {
     })
 }
 
+/// Gives a file a second name. Durable once that name's directory is synced.
+///
+/// # Errors
+/// `NotFound`, `AlreadyExists`, or the file system has no hard links.
+pub async fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
+    let done =
+        machine::here(|machine| device(machine).and_then(|()| machine.tree.hard_link(from, to)));
+    pause(&machine::current()).await;
+    done.map_err(|e| named("link", to.display(), e))
+}
+
 /// Makes the directory's entries durable: creations, renames and removals so far.
 ///
 /// # Errors

@@ -550,6 +550,7 @@ impl Rig {
                 Effect::Segment(_, SegmentOp::Roll(_) | SegmentOp::Hurry | SegmentOp::Scrub(_))
                 | Effect::Note(_)
                 | Effect::Notice(_)
+                | Effect::KeepSegments(..)
                 | Effect::Exit
                 | Effect::Yield
                 | Effect::Configure(_)

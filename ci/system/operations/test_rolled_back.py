@@ -11,6 +11,8 @@ from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from system.clients.librdkafka import commit, consume, create, produce, producer
 
+pytestmark = pytest.mark.long
+
 
 def run(node, *words):
     command = [node.binary, *words, "-b", node.address, "-o", "json"]
@@ -203,7 +205,8 @@ def test_a_log_start_of_another_directory_is_reported(binary, tmp_path, count):
         (tmp_path / "former").rename(node.data)
         produce(node.start(), "t", ["after"])
         eventually("health fails", lambda: "t-0-rolled-back@3" in health(node)["unrecovered_replicas"])
-        assert any(b"former" in it.read_bytes() for it in node.data.glob("t-0*/*.log"))
+        kept = "t-0*-overruled/*.log" if count == 1 else "highwater.trimmed/*/t-0/*.log"
+        eventually("the records are kept", lambda: any(b"former" in it.read_bytes() for it in node.data.glob(kept)))
     finally:
         cluster.close()
 

@@ -288,6 +288,16 @@ impl Tree {
         Ok(())
     }
 
+    pub(crate) fn hard_link(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+        let (file, place) = (self.find_file(from)?, self.place(to)?);
+        if self.find(to).is_ok() {
+            return Err(error(errno::EEXIST));
+        }
+        self.dir_mut(place.dir)
+            .change(Change::Link(place.name, Target::File(file)));
+        Ok(())
+    }
+
     fn is_below(&self, dir: u64, above: u64) -> bool {
         self.dir(above).seen.values().any(|target| match target {
             Target::Dir(child) => *child == dir || self.is_below(dir, *child),

@@ -188,6 +188,7 @@ impl Shard {
                 topic_id,
                 ..
             } => self.storage.restart(log, checkpoint, Some(topic_id)),
+            Effect::KeepSegments(log, below) => self.storage.keep_segments(log, below),
             Effect::Remote(id, op) => self.own.remote.start(id, op, &self.storage, &self.node),
             Effect::Call(peer, call, request) => {
                 self.peers.call(peer, call, request);

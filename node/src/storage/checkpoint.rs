@@ -22,7 +22,7 @@ use tokio::sync::{Notify, oneshot};
 use super::history::History;
 use super::log_files::LogFiles;
 use super::rollback::CommitPoint;
-use super::{InUse, lack, replace, rollback, start_file};
+use super::{InUse, lack, replace, rollback, start_file, trimmed};
 use crate::io::disk::{self, File, Open};
 use crate::io::task;
 use crate::runtime::Pool;
@@ -68,6 +68,7 @@ pub(super) struct Waiting {
 
 impl Waiting {
     async fn write(&mut self, folder: &Path) -> io::Result<()> {
+        trimmed::keep(&self.in_use.files).await;
         self.store(folder).await?;
         for waiter in self.waiters.drain(..) {
             _ = waiter.send(());

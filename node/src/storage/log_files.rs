@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use highwater_core::LogId;
@@ -33,6 +33,8 @@ pub(super) struct LogFiles {
     pub(super) tail: Arc<Tail>,
     pub(super) scheduled: Scheduled,
     pub(super) unsynced: SyncState,
+    /// The next checkpoint first [keeps](super::trimmed) the segments that start below this offset.
+    pub(super) keep_below: AtomicI64,
     is_closed: AtomicBool,
     users: Arc<RwLock<()>>,
     naming: Mutex<()>,
@@ -56,6 +58,7 @@ impl LogFiles {
             tail: Arc::default(),
             scheduled: Scheduled::default(),
             unsynced: SyncState::default(),
+            keep_below: AtomicI64::new(0),
             is_closed: AtomicBool::new(false),
             users: Arc::default(),
             naming: Mutex::default(),

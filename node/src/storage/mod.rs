@@ -50,6 +50,7 @@ mod tail;
 #[cfg(test)]
 pub(crate) mod tests;
 mod trim;
+mod trimmed;
 mod txn_index;
 pub(crate) mod unrecovered;
 mod verified;

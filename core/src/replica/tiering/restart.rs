@@ -234,7 +234,7 @@ impl Partition {
     }
 
     /// Checks an elected leader for records below the remote log's start, which another history may have moved past its own records.
-    /// Reports a log that was put back. Quarantines one that would be dropped whole, and then returns true.
+    /// Reports a log that was put back, and keeps those records. Quarantines one that would be dropped whole, and then returns true.
     pub(in crate::replica) fn check_deleted_range(
         &mut self,
         turn: &mut Turn<'_>,
@@ -266,6 +266,8 @@ impl Partition {
         if must_keep {
             let empty = recovery::beginning_at(log.oldest());
             LogFiles::new(self).restart(turn, empty, true);
+        } else if was_put_back {
+            turn.push(Effect::KeepSegments(self.id, remote.start()));
         }
         must_keep
     }
