@@ -265,7 +265,25 @@ pub(crate) async fn directories(base: &Path) {
     );
     assert!(file_a.is_unlinked().unwrap());
 
+    hard_links_share_a_file(&a, &b).await;
     directories_move(base, &topic).await;
+}
+
+async fn hard_links_share_a_file(from: &Path, to: &Path) {
+    refused(disk::hard_link(from, to).await, ErrorKind::NotFound, to);
+    let file = File::open(from, Open::Create).await.unwrap();
+    disk::hard_link(from, to).await.unwrap();
+    refused(
+        disk::hard_link(from, to).await,
+        ErrorKind::AlreadyExists,
+        to,
+    );
+    write(&file, 0, b"shared").await;
+    disk::remove_file(from).await.unwrap();
+    assert_eq!(disk::read_file(to).await.unwrap(), "shared");
+    assert!(!file.is_unlinked().unwrap() && !file.is_at(from).unwrap());
+    disk::remove_file(to).await.unwrap();
+    assert!(file.is_unlinked().unwrap());
 }
 
 async fn directories_move(base: &Path, topic: &Path) {

@@ -173,7 +173,8 @@ impl Shard {
             };
             self.take_turn(event).await?;
             self.own.bookmark.follow_writes(self.node.image());
-            (self.own.bookmark).follow_isrs(self.node.image(), self.own.settings.config.broker);
+            let me = self.own.settings.config.broker;
+            (self.own.bookmark).follow_replicas(&self.node, me, &self.storage);
             if let Some(checks) = &mut self.checks
                 && let Err(what) = checks.check_in_turns(&self.node)
             {

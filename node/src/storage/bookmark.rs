@@ -10,9 +10,10 @@ use std::time::Duration;
 
 use highwater_core::live::Event;
 use highwater_core::metadata::Image;
-use highwater_core::{BrokerId, MetaIndex};
+use highwater_core::{BrokerId, MetaIndex, Node};
 use tokio::sync::mpsc;
 
+use super::Storage;
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, task};
 use crate::runtime::Sender;
@@ -59,8 +60,8 @@ pub(crate) struct Bookmark {
     pub(crate) has_writes: bool,
     /// The directory has [`PUT_BACK`], or gets it with its next bookmark.
     pub(crate) is_put_back: bool,
-    /// The metadata in which the ISRs were last checked for that.
-    isr_checked: Option<MetaIndex>,
+    /// When the replicas are next checked for that, which visits every partition.
+    replica_check_due: Duration,
 }
 
 impl Bookmark {
@@ -167,19 +168,22 @@ impl Bookmark {
         }
     }
 
-    /// Removes [`PUT_BACK`] once every replica has been compared with its leader.
-    pub(crate) fn follow_isrs(&mut self, image: &Image, me: BrokerId) {
-        if self.is_put_back
-            && self.writer.is_some()
-            && self.isr_checked.replace(image.index) != Some(image.index)
+    /// Removes [`PUT_BACK`] once every replica has been compared with its leader or the remote log, and the results are on disk.
+    pub(crate) fn follow_replicas(&mut self, node: &Node, me: BrokerId, storage: &Storage) {
+        if !self.is_put_back || self.writer.is_none() || clock::mono() < self.replica_check_due {
+            return;
+        }
+        self.replica_check_due = clock::mono() + INTERVAL;
+        let image = node.image();
+        let mut placed = image.topics.values().flat_map(|topic| &topic.partitions);
+        if placed
+            .all(|it| !it.replicas.contains(&me) || it.leader.is_some() && it.isr.contains(&me))
+            && node.partitions().all(|it| it.role().epoch().is_some())
+            && !storage.has_segments_to_keep()
+            && storage.opener.is_idle()
         {
-            let mut partitions = image.topics.values().flat_map(|topic| &topic.partitions);
-            if partitions
-                .all(|it| !it.replicas.contains(&me) || it.leader.is_some() && it.isr.contains(&me))
-            {
-                self.is_put_back = false;
-                self.advance(image);
-            }
+            self.is_put_back = false;
+            self.advance(image);
         }
     }
 

@@ -79,6 +79,10 @@ impl Turns {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.last().of.is_empty()
+    }
+
     fn last(&self) -> MutexGuard<'_, Last> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -283,6 +283,11 @@ impl Opener {
         });
     }
 
+    /// Returns true if no log directory is being opened, quarantined, removed or marked.
+    pub(super) fn is_idle(&self) -> bool {
+        self.turns.is_empty()
+    }
+
     /// Truncates a log, and opens it again.
     pub(super) fn truncate(&self, ticket: Ticket, files: Arc<LogFiles>, truncation: Truncation) {
         let (

@@ -201,6 +201,14 @@ impl LogTable {
         }
     }
 
+    /// Returns the open logs that have been used.
+    pub(super) fn used(&self) -> impl Iterator<Item = &OpenLog> {
+        self.slots.iter().filter_map(|slot| match slot.as_deref()? {
+            Slot::Open(opened) => opened.log.get().map(Box::as_ref),
+            _ => None,
+        })
+    }
+
     pub(super) fn get_mut(&mut self, id: LogId) -> Option<&mut OpenLog> {
         let Slot::Open(opened) = self.slots.get_mut(id.0 as usize)?.as_deref_mut()? else {
             return None;

@@ -21,11 +21,15 @@ impl Storage {
             log.files.keep_below.fetch_max(below, Ordering::Relaxed);
         }
     }
+
+    pub(super) fn has_segments_to_keep(&self) -> bool {
+        (self.logs.used()).any(|log| log.files.keep_below.load(Ordering::Relaxed) > 0)
+    }
 }
 
 /// Links the requested segments, if any. A failure does not stop the trim, because a full disk may need it.
 pub(super) async fn keep(files: &LogFiles) {
-    let below = files.keep_below.swap(0, Ordering::Relaxed);
+    let below = files.keep_below.load(Ordering::Relaxed);
     if below == 0 {
         return;
     }
@@ -37,6 +41,8 @@ pub(super) async fn keep(files: &LogFiles) {
             tracing::error!(event = "segments_not_kept", %error, below, "failed to keep the records below the log start; see docs/operations.md#rolled-back-logs")
         }
     }
+    // A later request stays for the next checkpoint.
+    _ = (files.keep_below).compare_exchange(below, 0, Ordering::Relaxed, Ordering::Relaxed);
 }
 
 async fn link(log: &Path, below: Offset) -> io::Result<PathBuf> {

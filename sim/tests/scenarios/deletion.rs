@@ -32,9 +32,13 @@ async fn fill(cluster: &Cluster, configs: &[(&str, &str)]) -> i32 {
 
 /// Deletes the first two records, and returns the error code.
 async fn delete(cluster: &Cluster) -> i16 {
+    delete_from(cluster, "t").await
+}
+
+pub(crate) async fn delete_from(cluster: &Cluster, topic: &'static str) -> i16 {
     let request = DeleteRecordsRequest {
         topics: vec![DeleteRecordsTopic {
-            name: "t".into(),
+            name: topic.into(),
             partitions: vec![DeleteRecordsPartition {
                 partition_index: 0,
                 offset: 2,
@@ -44,7 +48,7 @@ async fn delete(cluster: &Cluster) -> i16 {
         timeout_ms: 1_500,
     };
     let response = client(cluster)
-        .ask(Whom::Leader("t", 0), "delete", &request, |_| (0, None))
+        .ask(Whom::Leader(topic, 0), "delete", &request, |_| (0, None))
         .await;
     response.unwrap().topics[0].partitions[0].error_code
 }

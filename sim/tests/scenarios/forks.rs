@@ -22,7 +22,7 @@ fn simulation() -> Simulation {
         .time_limit(120 * SECOND)
 }
 
-async fn stop(cluster: &Cluster, nodes: &[i32]) {
+pub(crate) async fn stop(cluster: &Cluster, nodes: &[i32]) {
     nodes.iter().for_each(|node| cluster.crash(*node));
     sleep(SECOND).await;
 }
@@ -38,7 +38,7 @@ async fn back_up(cluster: &Cluster, nodes: &[i32]) -> Vec<DiskImage> {
     disks
 }
 
-fn restore(cluster: &Cluster, nodes: &[i32], disks: &[DiskImage]) {
+pub(crate) fn restore(cluster: &Cluster, nodes: &[i32], disks: &[DiskImage]) {
     for (node, disk) in nodes.iter().zip(disks) {
         fault::restore_disk(cluster.machine(*node), disk);
         cluster.restart(*node);

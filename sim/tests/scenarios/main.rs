@@ -6,6 +6,7 @@ mod deletion;
 mod forks;
 mod moves;
 mod overload;
+mod put_back;
 #[allow(dead_code, reason = "the second tier uses the rest")]
 mod roles;
 mod security;
