@@ -392,6 +392,8 @@ pub(super) async fn set_aside(
     topic_id: Uuid,
     overruled: bool,
 ) -> io::Result<()> {
+    // First, or a crash after the rename would look like a lost directory, which a sole replica cannot fetch again.
+    let_go(data, name, topic_id).await?;
     let folder = data.join(name);
     let aside = if overruled {
         aside(data, name, OVERRULED)
@@ -426,7 +428,7 @@ pub(super) async fn set_aside(
         disk::sync_dir(data).await?;
         tracing::warn!(event = "log_quarantined", aside = %aside.display(), "quarantined the directory of a failed replica; see docs/operations.md#quarantined-directories");
     }
-    let_go(data, name, topic_id).await
+    Ok(())
 }
 
 /// Sets a folder aside whose topic was deleted while this node was away, if it is a log's. Nothing is removed: it may be the metadata that is

@@ -124,6 +124,6 @@ async fn held_file(directory: &Path) -> Option<PathBuf> {
     }
 }
 
-fn split(directory: &Path) -> Option<(&Path, &str)> {
+pub(super) fn split(directory: &Path) -> Option<(&Path, &str)> {
     Some((directory.parent()?, directory.file_name()?.to_str()?))
 }

@@ -11,6 +11,8 @@ use highwater_core::{LogId, Offset, SegmentId};
 
 use super::Storage;
 use super::log_files::LogFiles;
+use super::rollback::split;
+use super::unrecovered::Loss;
 use crate::io::{disk, entropy};
 
 const DIRECTORY: &str = "highwater.trimmed";
@@ -32,6 +34,10 @@ pub(super) async fn keep(files: &LogFiles) {
     let below = files.keep_below.load(Ordering::Relaxed);
     if below == 0 {
         return;
+    }
+    // The shard writes this report too, and handles a failure, but possibly after the trim has removed the evidence.
+    if let Some((data, name)) = split(&files.directory) {
+        _ = Loss::RolledBack.mark(data, name).await;
     }
     match link(&files.directory, below).await {
         Ok(kept) => {

@@ -46,33 +46,51 @@ fn files_with(cluster: &Cluster, part: &str) -> Vec<PathBuf> {
     Vec::from_iter(paths.filter(|path| path.to_string_lossy().contains(part)))
 }
 
+/// Cuts the power once `moment` returns. Every partition must then be reported, accept records, and have a file whose path contains `kept`.
+fn interrupt(
+    records: usize,
+    kept: &'static str,
+    moment: impl AsyncFn(&Cluster) + Copy + Send + Sync + 'static,
+) {
+    let simulation = (simulation().nodes(2))
+        .set("default.replication.factor", "1")
+        .set("min.insync.replicas", "1")
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async move |cluster| {
+        put_back(&cluster, records).await;
+        let mut knobs = fault::disk(cluster.machine(2));
+        knobs.sync_ms = 50..51;
+        fault::set_disk(cluster.machine(2), knobs);
+        moment(&cluster).await;
+        cluster.power_loss(2);
+        cluster.restart(2);
+        produce(&cluster, 1).await;
+        until(async || files_with(&cluster, "highwater-put-back").is_empty()).await;
+        let kept = format!("{:?}", files_with(&cluster, kept));
+        let reports = reported(&cluster, 2, UNRECOVERED).await;
+        for topic in TOPICS {
+            assert!(kept.contains(&format!("/{topic}-0")), "{kept}");
+            assert!(reports.contains(&format!("{topic}-0")), "{reports}");
+        }
+    });
+}
+
 #[test]
 fn a_power_loss_after_the_first_bookmark_keeps_the_records_below_the_log_start() {
-    for (records, kept) in [(1, "-overruled/0"), (3, "highwater.trimmed")] {
-        let simulation = (simulation().nodes(2))
-            .set("default.replication.factor", "1")
-            .set("min.insync.replicas", "1")
-            .configure(|settings| separate_roles(settings, 1));
-        simulation.run(async move |cluster| {
-            put_back(&cluster, records).await;
-            let mut knobs = fault::disk(cluster.machine(2));
-            knobs.sync_ms = 50..51;
-            fault::set_disk(cluster.machine(2), knobs);
-            let bookmarks = || files_with(&cluster, "highwater-bookmark.");
-            let former = bookmarks().remove(0);
-            while bookmarks().contains(&former) {
-                sleep(SECOND / 100).await;
-            }
-            cluster.power_loss(2);
-            cluster.restart(2);
-            cluster.ready().await;
-            until(async || files_with(&cluster, "highwater-put-back").is_empty()).await;
-            let kept = format!("{:?}", files_with(&cluster, kept));
-            let reports = reported(&cluster, 2, UNRECOVERED).await;
-            for topic in TOPICS {
-                assert!(kept.contains(&format!("/{topic}-0")), "{kept}");
-                assert!(reports.contains(&format!("{topic}-0")), "{reports}");
-            }
-        });
-    }
+    interrupt(3, "highwater.trimmed", async |cluster| {
+        let bookmarks = || files_with(cluster, "highwater-bookmark.");
+        let former = bookmarks().remove(0);
+        while bookmarks().contains(&former) {
+            sleep(SECOND / 100).await;
+        }
+    });
+}
+
+#[test]
+fn a_power_loss_during_a_quarantine_leaves_no_partition_offline() {
+    interrupt(1, "-overruled/0", async |cluster| {
+        while files_with(cluster, "-overruled/partition").len() < TOPICS.len() {
+            sleep(SECOND / 100).await;
+        }
+    });
 }
