@@ -4,7 +4,7 @@ import unittest
 
 from support import projects
 from support.run import ROOT, Failed
-from system.compatibility import outcomes, snapshot
+from system.compatibility import behaviour, outcomes, snapshot
 from system.compatibility.releases import RELEASES
 
 LIBTEST = """
@@ -82,3 +82,9 @@ class Inputs(unittest.TestCase):
         manifest = 'a = { path = "../../sim", version = "0.2.0", default-features = false }\nb = { path = "vendor/b", version = "1" }'
         expected = {"a": {"path": str(ROOT / "sim"), "default-features": False}, "b": {"path": "vendor/b", "version": "1"}}
         self.assertEqual(tomllib.loads(projects.with_checkout_paths(manifest)), expected)
+
+    def test_the_java_example_gets_the_current_extension(self) -> None:
+        pom = "<version>1</version><artifactId>highwater-junit</artifactId>\n  <version>0.4.0</version>"
+        self.assertEqual(behaviour.with_junit_version(pom, "0.5.0"), pom.replace("0.4.0", "0.5.0"))
+        with self.assertRaisesRegex(Failed, "must depend on highwater-junit"):
+            behaviour.with_junit_version("<version>1</version>", "0.5.0")

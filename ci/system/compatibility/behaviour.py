@@ -6,6 +6,7 @@ in a workspace, so the releases share two builds of the broker, both with the de
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -13,13 +14,15 @@ import tomllib
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from support import projects
+from support import cargo, projects
 from support.cache import python
 from support.run import ROOT, Failed, say, sh
 from system.compatibility import outcomes, releases
 from system.compatibility.outcomes import Outcomes
 
 EXAMPLES = {*projects.SIMULATED_EXAMPLES, "rdkafka", "python"}
+# Releases before 0.4.0 lack this example.
+JAVA_EXAMPLE = "java"
 # The dependencies of the tests in each library's directory, written as in an example's manifest.
 LIBRARIES = {
     "sim": """
@@ -54,6 +57,7 @@ LIBRARIES = {
 }
 # The core's adapter is frozen at this release, so its tests of the core run unchanged, golden files included.
 FROZEN_CORE = releases.RELEASES["0.3.0"]
+# From 0.4.0 on, sim/tests/optimised leaves out such modules by itself, because `--cfg highwater_workspace` is not set here.
 LEFT_OUT = [
     # These run the command line of highwater-sim, which the promise does not cover.
     "sim/tests/guarantees.rs",
@@ -169,18 +173,47 @@ def run_python(tree: pathlib.Path, example: pathlib.Path) -> Outcomes:
     return outcomes.from_junit("python", report.read_text())
 
 
+def with_junit_version(pom: str, version: str) -> str:
+    """Makes an example depend on another version of the JUnit extension. Maven's local repository may still have the released one."""
+    changed, count = re.subn(r"(<artifactId>highwater-junit</artifactId>\s*<version>)[^<]+", rf"\g<1>{version}", pom)
+    if count != 1:
+        raise Failed(f"the Java example must depend on highwater-junit once, but does so {count} times")
+    return changed
+
+
+def run_java(tree: pathlib.Path, example: pathlib.Path) -> Outcomes:
+    """Installs this checkout's JUnit extension, which brings the binary, and runs the example's tests with it."""
+    binary = cargo.build("highwater")
+    sh(["mvn", "-B", "-q", "-f", ROOT / "java", f"-Dhighwater.directory={binary.parent}", "install"], quiet=True)
+    pom = projects.copy(tree / "examples" / JAVA_EXAMPLE, example) / "pom.xml"
+    pom.write_text(with_junit_version(pom.read_text(), sh([binary, "--version"], quiet=True).stdout.split()[1]))
+    done = sh(["mvn", "-B", "test", "-Dmaven.test.failure.ignore=true"], {"HIGHWATER_BINARY": ""}, quiet=True, cwd=example)
+    results: Outcomes = {}
+    for report in sorted((example / "target" / "surefire-reports").glob("TEST-*.xml")):
+        results |= outcomes.from_junit("java", report.read_text())
+    if not results:
+        raise Failed(f"no test of the Java example ran:\n{done.stdout}")
+    if not all(results.values()):
+        say(done.stdout)
+    return results
+
+
 def run_release(commit: str, known: set[str]) -> Outcomes:
     with tempfile.TemporaryDirectory(prefix="highwater-release-") as temporary:
         directory = pathlib.Path(temporary)
         tree = directory / "tree"
         tree.mkdir()
         releases.extract(commit, tree)
-        if (examples := {path.name for path in (tree / "examples").glob("[!.]*/")}) != EXAMPLES:
-            raise Failed(f"{commit} has the examples {sorted(examples)}, but this check runs {sorted(EXAMPLES)}")
+        examples = {path.name for path in (tree / "examples").glob("[!.]*/")}
+        if examples - {JAVA_EXAMPLE} != EXAMPLES:
+            raise Failed(f"{commit} has the examples {sorted(examples)}, but this check runs {sorted({*EXAMPLES, JAVA_EXAMPLE})}")
         for name in LEFT_OUT:
             (tree / name).unlink(missing_ok=True)
         results = run_simulated(tree, directory / "simulated", known)
-        return results | run_real(commit, tree, directory / "rdkafka") | run_python(tree, directory / "python")
+        results |= run_real(commit, tree, directory / "rdkafka") | run_python(tree, directory / "python")
+        if JAVA_EXAMPLE in examples:
+            results |= run_java(tree, directory / JAVA_EXAMPLE)
+        return results
 
 
 def check() -> dict[str, int]:

@@ -39,7 +39,7 @@ def from_libtest(suite: str, stdout: str) -> Outcomes:
 
 
 def from_junit(project: str, report: str) -> Outcomes:
-    """Reads the report of `pytest --junitxml`. An error in a fixture counts as a failure of its test."""
+    """Reads the report of `pytest --junitxml`, or one of Maven's. An error in a fixture counts as a failure of its test."""
     outcomes: Outcomes = {}
     for case in ElementTree.fromstring(report).iter("testcase"):
         if case.find("skipped") is None:
