@@ -5,6 +5,7 @@
   ci/lane compat behaviour        the examples and library tests of every release; takes longest
   ci/lane compat record COMMIT    makes COMMIT the last release. The binary must be a build of that commit.
 
+The first and the third also fail if a known failure of a released test is not under "Breaking changes" in the changelog.
 docs/upgrading.md states the promise, and what this lane cannot see.
 """
 import argparse
@@ -15,7 +16,7 @@ import tempfile
 from support import cargo
 from support.cli import Cli
 from support.run import Failed, lane
-from system.compatibility import arguments, behaviour, crates, node, sandbox, snapshot
+from system.compatibility import arguments, behaviour, crates, node, outcomes, sandbox, snapshot
 
 
 def probe(binary: pathlib.Path) -> set[str]:
@@ -29,6 +30,8 @@ def compat(given: argparse.Namespace) -> dict[str, int]:
         return crates.check(snapshot.read()[0])
     if given.part == "behaviour":
         return behaviour.check()
+    # Fails if the changelog does not list a known failure.
+    outcomes.read_known_failures()
     binary = (given.binary or cargo.build("highwater")).resolve()
     current = probe(binary)
     if given.part == "record":

@@ -33,6 +33,35 @@ JUNIT = """<testsuites><testsuite>
 <testcase classname="m" name="has_no_fixture"><error/></testcase>
 <testcase classname="m" name="is_skipped"><skipped/></testcase>
 </testsuite></testsuites>"""
+CHANGELOG = """# Changelog
+
+## 3
+
+## 2
+
+### Breaking changes
+
+- **Listed,** with **more** text.
+
+#### A subsection
+
+- **On `two.*`
+  lines.**
+
+### Fixed
+
+- **A fix.**
+
+## 1
+
+### Breaking changes
+
+- **Older.**
+"""
+
+
+def known_failures(rows: str) -> dict[str, set[str]]:
+    return outcomes.known_failures(f"header\n{rows}\n", ["1", "2"], CHANGELOG)
 
 
 class Verdict(unittest.TestCase):
@@ -66,14 +95,27 @@ class Reports(unittest.TestCase):
 
 
 class Inputs(unittest.TestCase):
-    def test_a_known_failure_belongs_to_one_release_and_has_a_reason(self) -> None:
-        self.assertEqual(outcomes.known_failures("header\n1\ta\twhy\n", ["1", "2"]), {"1": {"a"}, "2": set()})
-        for row in "3\ta\twhy", "1\ta", "1\ta\t":
-            with self.assertRaises(Failed):
-                outcomes.known_failures(f"header\n{row}\n", ["1", "2"])
+    def test_a_known_failure_belongs_to_one_release(self) -> None:
+        self.assertEqual(known_failures("1\ta\t2\tListed"), {"1": {"a"}, "2": set()})
+        for row in "3\ta\t2\tListed", "1\ta\t2", "1\ta\t2\t":
+            with self.assertRaisesRegex(Failed, "expected a release"):
+                known_failures(row)
 
-    def test_the_table_is_valid(self) -> None:
-        outcomes.known_failures(outcomes.KNOWN_FAILURES.read_text(), RELEASES)
+    def test_only_bold_titles_under_breaking_changes_count(self) -> None:
+        self.assertEqual(outcomes.breaking_changes(CHANGELOG), {"3": set(), "2": {"Listed", "On `two.*` lines"}, "1": {"Older"}})
+
+    def test_each_known_failure_is_a_breaking_change_of_the_version_that_broke_it(self) -> None:
+        for version, title in ("2", "Missing"), ("2", "List"), ("2", "A fix"), ("2", "Older"), ("3", "Listed"):
+            with self.assertRaisesRegex(Failed, f"b of 1 is a known failure.* of {version} .*{title}"):
+                known_failures(f"1\ta\t2\tListed\n1\tb\t{version}\t{title}")
+
+    def test_only_a_later_version_breaks_a_test(self) -> None:
+        for row in "2\ta\t2\tListed", "2\ta\t1\tOlder", "1\ta\t4\tListed":
+            with self.assertRaisesRegex(Failed, "no such version after"):
+                known_failures(row)
+
+    def test_the_changelog_lists_every_known_failure(self) -> None:
+        self.assertEqual(outcomes.read_known_failures().keys(), RELEASES.keys())
 
     def test_the_last_recorded_release_is_checked(self) -> None:
         self.assertIn(snapshot.read()[0][:8], [commit[:8] for commit in RELEASES.values()])

@@ -217,7 +217,7 @@ def run_release(commit: str, known: set[str]) -> Outcomes:
 
 
 def check() -> dict[str, int]:
-    known = outcomes.known_failures(outcomes.KNOWN_FAILURES.read_text(), releases.RELEASES)
+    known = outcomes.read_known_failures()
     figures: dict[str, int] = {}
     problems: list[str] = []
     for version, commit in releases.RELEASES.items():

@@ -1,26 +1,53 @@
 """Reads the results of a release's tests, and compares them with the table of known failures."""
+import itertools
 import pathlib
 import re
 from collections.abc import Collection
 from xml.etree import ElementTree
 
-from support.run import Failed
+from support.run import ROOT, Failed
+from system.compatibility.releases import RELEASES
 
 KNOWN_FAILURES = pathlib.Path(__file__).with_name("known-failures.tsv")
+CHANGELOG = ROOT / "CHANGELOG.md"
 
 # Whether each test that ran has passed, by its name.
 Outcomes = dict[str, bool]
 
 
-def known_failures(table: str, releases: Collection[str]) -> dict[str, set[str]]:
-    """Returns the tests that the table lists for each release."""
+def breaking_changes(changelog: str) -> dict[str, set[str]]:
+    """Returns the titles under "Breaking changes" of each version, the newest version first.
+
+    A title is the bold text that begins an entry, without its final punctuation.
+    """
+    titles = {}
+    for version, text in re.findall(r"^## (\S+)\n(.*?)(?=^## |\Z)", changelog, re.M | re.S):
+        section = text.partition("\n### Breaking changes\n")[2].partition("\n### ")[0]
+        titles[version] = {" ".join(title.split()).rstrip(".,:") for title in re.findall(r"^- \*\*(.+?)\*\*", section, re.M | re.S)}
+    return titles
+
+
+def known_failures(table: str, releases: Collection[str], changelog: str) -> dict[str, set[str]]:
+    """Returns the tests that the table lists for each release. Fails unless each row names a breaking change of a later version."""
     known: dict[str, set[str]] = {release: set() for release in releases}
+    titles = breaking_changes(changelog)
     for row in table.splitlines()[1:]:
         fields = row.split("\t")
-        if len(fields) != 3 or not all(fields) or fields[0] not in known:
-            raise Failed(f"{KNOWN_FAILURES.name}: expected a release ({', '.join(releases)}), a test and a reason, but found {row!r}")
-        known[fields[0]].add(fields[1])
+        if len(fields) != 4 or not all(fields) or fields[0] not in known:
+            raise Failed(f"{KNOWN_FAILURES.name}: expected a release ({', '.join(releases)}), a test, the version that broke it and the "
+                         f"title of the breaking change, but found {row!r}")
+        release, test, broken_by, title = fields
+        if broken_by not in itertools.takewhile(release.__ne__, titles):
+            raise Failed(f"{KNOWN_FAILURES.name}: {test} is broken by {broken_by}, but {CHANGELOG.name} has no such version after {release}")
+        if title not in titles[broken_by]:
+            raise Failed(f'{test} of {release} is a known failure, but "Breaking changes" of {broken_by} in {CHANGELOG.name} has no entry '
+                         f"that begins with **{title}.**")
+        known[release].add(test)
     return known
+
+
+def read_known_failures() -> dict[str, set[str]]:
+    return known_failures(KNOWN_FAILURES.read_text(), RELEASES, CHANGELOG.read_text())
 
 
 def from_libtest(suite: str, stdout: str) -> Outcomes:
