@@ -26,6 +26,7 @@ jobs:
           - mutants --shard 2/4
           - mutants --shard 3/4
           - mutants --shard 4/4
+          - devtools
           - interleavings
           - shrink
           - examples

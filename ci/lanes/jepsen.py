@@ -23,17 +23,15 @@ from collections.abc import Iterator
 
 from support import cargo
 from support.cache import apt, python
+from support.fault_matrix import CLIENTS, FAULTS, SCHEDULES, WORKLOADS
 from support.kafka import classpath
 from support.node import eventually
 from support.run import Failed, lane, say, sh
 
-WORKLOADS = ["queue", "at-least-once", "at-most-once", "txn", "compaction", "share"]
 # By workload, the variants that the matrix runs, each with its options. A name gets the suffix of its variant.
 PROTOCOLS = {"": "", "-kip848": "--group-protocol consumer"}
 VARIANTS = {"at-least-once": PROTOCOLS, "at-most-once": PROTOCOLS, "txn": PROTOCOLS,
             "share": {"": "", "-ordered": "--group-config share.ordering=key --group-config share.retry.backoff.ms=50"}}
-FAULTS = ["kill", "pause", "partition", "loss", "delay", "power", "disk-full", "disk-hang", "corrupt", "clock", "membership", "reassign",
-          "twin"]
 KAFKA = "4.4.0"
 # The harness allows these findings, because Kafka has them. Highwater must not.
 KAFKA_ONLY = {"broker-exit", "conflicting-outcome"}
@@ -174,8 +172,8 @@ def main() -> Figures:
     parser = argparse.ArgumentParser(prog="ci/lane jepsen", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", nargs="?", default="short", choices=["short", "matrix", "power", "mutants", "speed"])
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=WORKLOADS, help="for matrix")
-    parser.add_argument("--clients", nargs="+", choices=["librdkafka", "java"], default=["librdkafka", "java"], help="for matrix")
-    parser.add_argument("--faults", nargs="+", choices=["none", *FAULTS, "mix"], default=["none", *FAULTS, "mix"], help="for matrix")
+    parser.add_argument("--clients", nargs="+", choices=CLIENTS, default=CLIENTS, help="for matrix")
+    parser.add_argument("--faults", nargs="+", choices=SCHEDULES, default=SCHEDULES, help="for matrix")
     parser.add_argument("--harness", type=pathlib.Path, help="a highwater-jepsen program to use instead of building one")
     parser.add_argument("--broker", type=pathlib.Path, help="a highwater program to use instead of building one")
     given = parser.parse_args()

@@ -1,17 +1,38 @@
 """Control runs: a check that fails with a mutant proves something only if it passes without the mutant."""
+import json
+import os
 import pathlib
 import shlex
 
 from support import cargo
-from support.long_lane import Progress
 from support.run import Failed, say, tee
 
 
-def passes_of(binary: str | pathlib.Path) -> Progress:
+class Passes:
+    """The argument lists with which one build of a program has passed, kept in a file."""
+
+    def __init__(self, file: pathlib.Path, build: str) -> None:
+        self.file, self.build = file, build
+        try:
+            saved = json.loads(file.read_text())
+            self.passed: set[tuple[str, ...]] = {tuple(one) for one in saved["passed"]} if saved["build"] == build else set()
+        except (FileNotFoundError, ValueError, KeyError, TypeError):
+            # Without a usable record every control runs again, which is safe.
+            self.passed = set()
+
+    def record(self, arguments: tuple[str, ...]) -> None:
+        self.passed.add(arguments)
+        self.file.parent.mkdir(parents=True, exist_ok=True)
+        temporary = self.file.with_suffix(f".{os.getpid()}.tmp")
+        temporary.write_text(json.dumps({"build": self.build, "passed": sorted(self.passed)}))
+        temporary.replace(self.file)
+
+
+def passes_of(binary: str | pathlib.Path) -> Passes:
     """Returns the argument lists with which this build of `binary` has passed without a mutant."""
     path = pathlib.Path(binary)
     status = path.stat()
-    return Progress(cargo.TARGET / "controls" / f"{path.name}.json", f"{status.st_size} {status.st_mtime_ns}")
+    return Passes(cargo.TARGET / "controls" / f"{path.name}.json", f"{status.st_size} {status.st_mtime_ns}")
 
 
 def require_pass(binary: str | pathlib.Path, *arguments: str, env: dict[str, str] | None = None, seconds: int = 0) -> None:

@@ -1,12 +1,10 @@
-"""The parts of `ci/test --long`, divided into steps, and the record of the steps that have passed."""
-import hashlib
-import json
+"""The parts of `ci/test --long` and `ci/test --release`, divided into steps."""
 import pathlib
 import subprocess
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 
-from support import cargo
-from support.run import ROOT, listed_files
+from support import fault_matrix, tables
+from support.run import ROOT
 
 # The arguments of one call of `ci/lane`. An interrupted run loses at most one step.
 Step = tuple[str, ...]
@@ -22,7 +20,8 @@ def seeds() -> list[Step]:
 
 
 def models() -> list[Step]:
-    return [("models", name) for name in lines_of(cargo.build("highwater-models"), "--list")]
+    # The table needs no build. Every one of these steps fails if the table lacks a bound that the program has.
+    return [("models", name) for name in tables.rows(ROOT / "docs" / "model-bounds.md")]
 
 
 def mutants() -> list[Step]:
@@ -34,22 +33,32 @@ def suites() -> list[Step]:
     return [("suites", name) for name in lines_of(ROOT / "ci" / "lane", "suites", "--list")]
 
 
-def jepsen() -> list[Step]:
-    workloads = ["queue", "at-least-once", "at-most-once", "txn", "compaction", "share"]
-    matrix = [("jepsen", "matrix", "--workloads", name, "--clients", client) for name in workloads for client in ("librdkafka", "java")]
+def jepsen(cells: list[fault_matrix.Cell]) -> list[Step]:
+    matrix = [("jepsen", "matrix", "--workloads", workload, "--clients", client, "--faults", fault) for workload, client, fault in cells]
     return [("jepsen", "mutants"), ("jepsen", "power"), *matrix]
 
 
 def security() -> list[Step]:
-    parts = [part for part in lines_of(ROOT / "ci" / "lane", "security", "--list") if part != "bench"]
+    # Not from `ci/lane security --list`, which first installs the clients. A test keeps the two lists equal.
+    parts = ["requests", "quota", "rotate", "oauth", "jepsen", "fuzz"]
     return [*(("security", part) for part in parts), ("security", "bench", "--work", "idle")]
 
+
+SERVICES_ONE_SEED: list[Step] = [
+    ("services", "--bugs"), ("services", "--correct", "--seeds", "1"),
+    ("services", "--correct", "--busy", "--first-seed", "11", "--seeds", "1"), ("services", "--verdicts"), ("shop",),
+]
+SERVICES_MORE_SEEDS: list[Step] = [
+    ("services", "--correct", "--first-seed", "2", "--seeds", "9"),
+    ("services", "--correct", "--busy", "--first-seed", "12", "--seeds", "9"),
+]
 
 # Targets for speed are checked only on request, because shared machines miss them at random. Memory limits are checked here.
 PARTS: dict[str, Callable[[], list[Step]]] = {
     "sim": seeds,
     "models": models,
     "mutants": mutants,
+    "devtools": lambda: [("devtools",)],
     "interleavings": lambda: [("interleavings",)],
     "shrink": lambda: [("shrink",)],
     "examples": lambda: [("examples",), ("sandbox", "rdkafka"), ("sandbox", "java"), ("dependent", "--build")],
@@ -64,50 +73,13 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "growth": lambda: [("growth", "--untimed")],
     "elastic": lambda: [("elastic", "--untimed"), ("scale",), ("density", "--untimed")],
     "faults": lambda: [("faults", "--rounds", "5")],
-    "jepsen": jepsen,
+    "jepsen": lambda: jepsen(fault_matrix.all_cells()),
     "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "azure"), ("tiering", "jepsen"), ("tiering", "upgrade")],
     "mirror": lambda: [("sim", "--workload", "mirror", "--seeds", "200"),
                        *(("mirror", part) for part in ("pages", "streams", "backup", "secured", "memory"))],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
-    "services": lambda: [("services", "--bugs"), ("services", "--correct"), ("services", "--correct", "--busy", "--first-seed", "11"),
-                         ("services", "--verdicts"), ("shop",)],
+    "services": lambda: SERVICES_ONE_SEED + SERVICES_MORE_SEEDS,
 }
-
-
-def fingerprint(root: pathlib.Path) -> str:
-    """Returns a hash of all files that git tracks or would track, uncommitted changes included."""
-    digest = hashlib.sha256()
-    for name in listed_files(root):
-        digest.update(name.encode() + b"\0" + hashlib.sha256((root / name).read_bytes()).digest())
-    return digest.hexdigest()
-
-
-class Progress:
-    """The steps that have passed on the source files with one fingerprint, kept in a file."""
-
-    def __init__(self, file: pathlib.Path, sources: str) -> None:
-        self.file, self.sources = file, sources
-        try:
-            saved = json.loads(file.read_text())
-            self.passed: set[Step] = {tuple(step) for step in saved["passed"]} if saved["sources"] == sources else set()
-        except (FileNotFoundError, ValueError, KeyError, TypeError):
-            # Without a usable record every step runs again, which is safe.
-            self.passed = set()
-
-    def remaining(self, steps: Iterable[Step]) -> list[Step]:
-        return [step for step in steps if step not in self.passed]
-
-    def record(self, step: Step) -> None:
-        self.passed.add(step)
-        self.save()
-
-    def forget(self, steps: Iterable[Step]) -> None:
-        self.passed -= set(steps)
-        self.save()
-
-    def save(self) -> None:
-        self.file.parent.mkdir(parents=True, exist_ok=True)
-        temporary = self.file.with_suffix(".tmp")
-        temporary.write_text(json.dumps({"sources": self.sources, "passed": sorted(self.passed)}))
-        temporary.replace(self.file)
+# What a release needs. Each of these steps is also a step of the long lane, so a run of the long lane counts for a release.
+RELEASE = PARTS | {"jepsen": lambda: jepsen(fault_matrix.release_cells()), "services": lambda: SERVICES_ONE_SEED}

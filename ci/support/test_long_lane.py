@@ -1,69 +1,39 @@
-"""Resuming the long lane skips only the steps that passed on the same source files."""
-import contextlib
-import io
-import pathlib
+"""The long lane has every step that it should, and a release needs a subset of them."""
+import ast
 import re
-import subprocess
-import tempfile
 import unittest
-from unittest import mock
 
-from support import long_lane, schedule
-from support.long_lane import Progress, fingerprint
-
-STEPS = [("models", "a"), ("models", "b"), ("models", "c")]
+from support import fault_matrix, long_lane
+from support.run import ROOT
 
 
-class Resume(unittest.TestCase):
-    def setUp(self):
-        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        subprocess.run(["git", "init", "-q", self.root], check=True)
-        (self.root / ".gitignore").write_text("/target\n")
-        self.enterContext(mock.patch.object(schedule, "ROOT", self.root))
-        self.enterContext(mock.patch.object(schedule.cargo, "TARGET", self.root / "target"))
-        self.enterContext(mock.patch.object(long_lane, "PARTS", {"models": lambda: STEPS}))
-        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+class Steps(unittest.TestCase):
+    def test_no_two_steps_share_a_row(self) -> None:
+        names = [" ".join(step) for steps in long_lane.PARTS.values() for step in steps()]
+        self.assertEqual(len(names), len(set(names)))
 
-    def run_long(self, resume, failing="", shard=None):
-        """Returns the exit code and the models that ran."""
-        ran = []
+    def test_a_release_cuts_only_jepsen_and_services(self) -> None:
+        self.assertEqual(list(long_lane.RELEASE), list(long_lane.PARTS))
+        cut = [part for part, steps in long_lane.PARTS.items() if long_lane.RELEASE[part] is not steps]
+        self.assertEqual(cut, ["jepsen", "services"])
+        for part in cut:
+            self.assertLess(set(long_lane.RELEASE[part]()), set(long_lane.PARTS[part]()))
 
-        def run(step):
-            ran.append(step[1])
-            return schedule.Result(step, step[1] not in failing, "", 0, [])
+    def test_a_release_runs_each_fault_and_each_mix_once(self) -> None:
+        cells = fault_matrix.release_cells()
+        self.assertCountEqual([fault for _, _, fault in cells if fault != "mix"], fault_matrix.FAULTS)
+        self.assertCountEqual([workload for workload, _, fault in cells if fault == "mix"], fault_matrix.WORKLOADS)
+        self.assertEqual({cell[:2] for cell in cells}, {cell[:2] for cell in fault_matrix.all_cells()})
 
-        with mock.patch.object(schedule, "run", run):
-            return schedule.run_long(["models"], resume, shard), "".join(ran)
-
-    def test_only_failed_steps_run_again(self):
-        self.assertEqual(self.run_long(resume=False, failing="b"), (1, "abc"))
-        self.assertEqual(self.run_long(resume=True), (0, "b"))
-        self.assertEqual(self.run_long(resume=True), (0, ""))
-
-    def test_a_later_failure_replaces_an_earlier_pass(self):
-        self.run_long(resume=False)
-        self.assertEqual(self.run_long(resume=False, failing="c"), (1, "abc"))
-        self.assertEqual(self.run_long(resume=True), (0, "c"))
-
-    def test_shards_divide_the_steps_before_passed_ones_are_skipped(self) -> None:
-        self.assertEqual(self.run_long(resume=True, shard=(1, 2)), (0, "ac"))
-        self.assertEqual(self.run_long(resume=True, shard=(2, 2)), (0, "b"))
-
-    def test_an_edit_runs_everything_again(self):
-        self.run_long(resume=False)
-        (self.root / "new.rs").write_text("fn main() {}")
-        self.assertEqual(self.run_long(resume=True), (0, "abc"))
-
-    def test_a_corrupt_record_runs_everything_again(self):
-        file = self.root / "record.json"
-        for text in ["", "{", "[]", "{}"]:
-            file.write_text(text)
-            self.assertEqual(Progress(file, fingerprint(self.root)).remaining(STEPS), STEPS)
+    def test_every_part_of_the_security_lane_is_a_step(self) -> None:
+        module = ast.parse((ROOT / "ci" / "lanes" / "security.py").read_text())
+        parts, = (node.value for node in module.body if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "PARTS")
+        self.assertCountEqual([step[1] for step in long_lane.security()], [key.value for key in parts.keys])
 
 
 class Nightly(unittest.TestCase):
-    def test_the_workflow_runs_every_part(self):
-        workflow = (schedule.ROOT / ".github" / "workflows" / "nightly.yml").read_text()
+    def test_the_workflow_runs_every_part(self) -> None:
+        workflow = (ROOT / ".github" / "workflows" / "nightly.yml").read_text()
         jobs = re.findall(r"^ +- (\w+)(?: --shard (\d+/\d+))?$", workflow, re.M)
         self.assertEqual({part for part, _ in jobs}, set(long_lane.PARTS))
         for part in long_lane.PARTS:
