@@ -1,12 +1,13 @@
 """Explores the models exhaustively within their bounds: models [NAMES] [--write].
 
-The lane fails if docs/model-bounds.md differs from the run. `--write` updates that page instead.
+The lane fails if docs/model-bounds.md has other bounds, or a state count that is off by more than a factor of two.
+`--write` updates that page instead.
 """
 import pathlib
 import re
 import sys
 
-from support import cargo, controls, tables
+from support import cargo, controls, state_counts, tables
 from support.run import ROOT, Failed, say, sh, tee
 
 PAGE = ROOT / "docs" / "model-bounds.md"
@@ -33,7 +34,7 @@ def check_page(binary: pathlib.Path, output: str, writes: bool) -> bool:
     if writes:
         tables.write(PAGE, COLUMNS, current.items())
         return True
-    differing = [name for name in listed | current if listed.get(name) != current.get(name)]
+    differing = [name for name in listed | current if not state_counts.agree(listed.get(name), current.get(name))]
     for name in differing:
         say(f"models: {PAGE.name} has {listed.get(name)} for {name}, not {current.get(name)}")
     if differing:

@@ -25,6 +25,10 @@ class Steps(unittest.TestCase):
         self.assertCountEqual([workload for workload, _, fault in cells if fault == "mix"], fault_matrix.WORKLOADS)
         self.assertEqual({cell[:2] for cell in cells}, {cell[:2] for cell in fault_matrix.all_cells()})
 
+    def test_every_model_bound_is_a_step(self) -> None:
+        source = (ROOT / "models" / "src" / "explorations.rs").read_text().partition("const MODELS")[2].partition("\n];")[0]
+        self.assertEqual([step[1] for step in long_lane.models()], re.findall(r'"([\w-]+)"', source))
+
     def test_every_part_of_the_security_lane_is_a_step(self) -> None:
         module = ast.parse((ROOT / "ci" / "lanes" / "security.py").read_text())
         parts, = (node.value for node in module.body if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "PARTS")
