@@ -4,5 +4,11 @@ from support.run import ROOT, lane
 
 MANIFEST = ROOT / "ci" / "system" / "interleavings" / "Cargo.toml"
 
+
+def interleavings() -> dict[str, int]:
+    cargo.clippy(MANIFEST, "--tests")
+    return {"tests": cargo.test(f"--manifest-path={MANIFEST}")}
+
+
 if __name__ == "__main__":
-    lane("interleavings", lambda: {"tests": cargo.test(f"--manifest-path={MANIFEST}")})
+    lane("interleavings", interleavings)

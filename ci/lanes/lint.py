@@ -50,11 +50,6 @@ def lint() -> dict[str, int]:
     # `--all-targets` leaves out the tests of the second tier.
     for targets in "--all-targets", "--test=optimised":
         sh(["cargo", "clippy", "--locked", "-q", "--workspace", targets, "--", "-D", "warnings"], cargo.ENVIRONMENT)
-    for package, targets in ("security/fuzzers", "--bins"), ("interleavings", "--tests"):
-        manifest = CI / "system" / package / "Cargo.toml"
-        sh(["cargo", "clippy", "--locked", "-q", "--manifest-path", manifest, targets, "--", "-D", "warnings"], cargo.ENVIRONMENT)
-    # Without assertions the mutants are compiled out, as in a release. The long lane builds one.
-    sh(["cargo", "check", "--locked", "-q", "--bin", "highwater", "--config", "profile.dev.debug-assertions=false"], cargo.ENVIRONMENT)
     return {"python_files": python_files}
 
 

@@ -30,6 +30,7 @@ def accepts_mutant_flag(binary: pathlib.Path) -> bool:
 def lint_other_configurations() -> None:
     """Runs clippy on what the lane `lint` does not compile: the release, a dependent's simulation, and no features."""
     clippy = ["cargo", "clippy", "--locked", "-q"]
+    # This is also the check that the binary compiles without assertions, and so without the mutants.
     sh([*clippy, "--release", "--bin", "highwater", "--", "-D", "warnings"], cargo.ENVIRONMENT)
     foreign = {"CARGO_TARGET_DIR": str(cargo.TARGET / "foreign"), "RUSTFLAGS": "--cfg madsim"}
     sh([*clippy, "-p", "highwater-node", "-p", "highwater-client", "--", "-D", "warnings"], foreign)
@@ -79,6 +80,6 @@ def release(unoptimised: bool) -> dict[str, int]:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(prog="ci/lane release", description=__doc__)
-    parser.add_argument("--unoptimised", action="store_true", help="build the same code without optimisation, as CI does")
+    parser.add_argument("--unoptimised", action="store_true", help="build the same code without optimisation, as `ci/test release` does")
     given = parser.parse_args()
     lane("release", lambda: release(given.unoptimised))

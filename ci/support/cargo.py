@@ -53,6 +53,11 @@ def test(*arguments: str, optimised: bool = False, env: dict[str, str] | None = 
     return passed
 
 
+def clippy(manifest: pathlib.Path, targets: str) -> None:
+    """Lints a package that is not in the workspace."""
+    sh(["cargo", "clippy", "--locked", "-q", "--manifest-path", manifest, targets, "--", "-D", "warnings"], ENVIRONMENT)
+
+
 @functools.cache
 def tests(package: str | None = None) -> dict[str, list[str]]:
     """Builds both tiers' tests of one package, or of the default members. Returns the executables by the directory of their package."""

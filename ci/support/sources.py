@@ -8,8 +8,8 @@ from support.run import Failed, listed_files
 
 LEDGER = "ci/ledger.tsv"
 # What the lane `devtools` compiles and reads, as prefixes of paths.
-DEVTOOLS = (".cargo/", "Cargo.lock", "Cargo.toml", "ci/lanes/devtools.py", "ci/support/cargo.py", "ci/support/run.py", "ci/tools/",
-            "core/schemas/", "core/wire/", "jepsen-like/")
+DEVTOOLS = (".cargo/", ".rustfmt.toml", "Cargo.lock", "Cargo.toml", "ci/lanes/devtools.py", "ci/support/cargo.py", "ci/support/run.py",
+            "ci/tools/", "core/schemas/", "core/wire/", "jepsen-like/", "rustfmt.toml")
 
 
 def is_input(name: str) -> bool:

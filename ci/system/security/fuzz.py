@@ -28,8 +28,9 @@ SEEDS = {
 def fuzz() -> dict[str, int]:
     """Returns how many inputs each target ran."""
     host = subprocess.check_output(["rustc", "--print", "host-tuple"], text=True).strip()
-    # With --target, the flags do not apply to build scripts.
     manifest = ROOT / "ci/system/security/fuzzers/Cargo.toml"
+    cargo.clippy(manifest, "--bins")
+    # With --target, the flags do not apply to build scripts.
     options = ["--locked", "--manifest-path", str(manifest), "--target", host, "--target-dir", str(BUILD)]
     sh(["cargo", "build", *options], {"RUSTFLAGS": FLAGS})
     running = {}
