@@ -1,6 +1,6 @@
 name: Release
 
-# A tag also publishes the image and drafts the release. A manual run on a branch only builds.
+# A tag needs a current ledger, and also publishes the image and drafts the release. A manual run on a branch only builds.
 on:
   push:
     tags: ["v*"]
@@ -15,7 +15,16 @@ defaults:
     shell: bash
 
 jobs:
+  ledger:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v4
+      - if: github.ref_type == 'tag'
+        run: ci/test --release --status
+
   build:
+    needs: ledger
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
@@ -39,7 +48,8 @@ jobs:
         run: rustup default "$(sed -n 's/^FROM rust:\([0-9.]*\)-.*/\1/p' deploy/Dockerfile)"
       - name: Compile and package
         run: |
-          ci/release
+          # For a tag, the job `ledger` has made the check once for all platforms.
+          ci/release --allow-stale
           mvn -B -f java "-Dhighwater.directory=$PWD/target/dist" install
           jar=$(basename java/target/highwater-junit-*.jar .jar)
           cp "java/target/$jar.jar" "target/dist/$jar-$(rustc --print host-tuple).jar"
