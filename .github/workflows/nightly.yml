@@ -56,8 +56,8 @@ jobs:
           # `compat` builds the last release.
           fetch-depth: 0
       - uses: ./.github/actions/setup
-      - if: matrix.part == 'clients' || matrix.part == 'tiering' || matrix.part == 'mirror' || matrix.part == 'deploy'
-        uses: mamba-org/setup-micromamba@v2
+      # For every part, because it takes seconds, and a list of the parts that need it would go out of date.
+      - uses: mamba-org/setup-micromamba@v2
       - name: Run the part
         # Below the job's limit, so that a part that hangs still uploads its logs.
         timeout-minutes: 330
