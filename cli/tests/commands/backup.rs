@@ -63,12 +63,21 @@ fn each_cut_is_restored_and_a_corrupt_object_promotes_nothing() {
     assert_eq!(column(&node.json("backup verify b"), "cut"), json!([3]));
 }
 
-/// `ci/tools/fixtures/write_backup.py` wrote the fixture.
 #[test]
 fn a_backup_of_format_1_is_restored() {
+    check_restore("backup-1");
+}
+
+#[test]
+fn a_backup_of_release_0_4_0_is_restored() {
+    check_restore("backup-1-0.4.0");
+}
+
+/// `ci/tools/fixtures/write_backup.py` wrote the fixtures.
+fn check_restore(name: &str) {
     let settings = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n";
-    let node = Node::start_with("backup-1", settings);
-    let fixture = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/backup-1");
+    let node = Node::start_with(name, settings);
+    let fixture = format!("{}/tests/fixtures/{name}", env!("CARGO_MANIFEST_DIR"));
     assert!(
         node.command("restore --acls --quotas")
             .arg(fixture)

@@ -3,6 +3,8 @@
 mod features;
 mod lost;
 mod markers;
+mod mirror;
+mod outcomes;
 mod queue;
 mod recovered;
 
@@ -311,6 +313,11 @@ fn format_3_opens() {
     check_fixture("format-3");
 }
 
+#[test]
+fn format_4_opens() {
+    check_fixture("format-4");
+}
+
 fn check_journal(fixture: &str) {
     let directory = copy_fixture(fixture, fixture);
     let segment = fs::read(directory.join("data/journaled-0/00000000000000000000.log")).unwrap();
@@ -330,6 +337,11 @@ fn records_that_only_a_journal_of_format_2_has_are_recovered() {
 #[test]
 fn records_that_only_a_journal_of_format_3_has_are_recovered() {
     check_journal("journal-3");
+}
+
+#[test]
+fn records_that_only_a_journal_of_format_4_has_are_recovered() {
+    check_journal("journal-4");
 }
 
 #[test]

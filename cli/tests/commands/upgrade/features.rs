@@ -131,3 +131,8 @@ fn every_feature_of_release_0_2_0_opens_whole() {
 fn every_feature_of_release_0_3_0_opens_whole() {
     check_features("features-3");
 }
+
+#[test]
+fn every_feature_of_release_0_4_0_opens_whole() {
+    check_features("features-4");
+}

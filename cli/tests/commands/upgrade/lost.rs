@@ -72,6 +72,12 @@ fn the_last_copies_that_release_0_3_0_lost_are_recognised() {
 }
 
 #[test]
+fn the_last_copies_that_release_0_4_0_lost_are_recognised() {
+    check_lost("lost-4-0.4.0");
+}
+
+/// A build before 0.4.0 wrote this fixture, so it has no bookmarks.
+#[test]
 fn the_last_copies_that_format_4_lost_are_recognised() {
     check_lost("lost-4");
 }

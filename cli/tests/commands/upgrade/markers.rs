@@ -10,7 +10,16 @@ use super::{Node, PLAINTEXT, eventually, prepare, read_reported};
 
 #[test]
 fn the_markers_of_release_0_3_0_are_understood() {
-    let directory = prepare("markers-3", PLAINTEXT);
+    check_markers("markers-3");
+}
+
+#[test]
+fn the_markers_of_release_0_4_0_are_understood() {
+    check_markers("markers-4");
+}
+
+fn check_markers(fixture: &str) {
+    let directory = prepare(fixture, PLAINTEXT);
     let (reported, store) = (read_reported(&directory), directory.join("store"));
     let unused = store.join(reported["unused_object"].as_str().unwrap());
     let node = Node::start(&directory);

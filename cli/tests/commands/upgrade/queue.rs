@@ -20,7 +20,16 @@ fn records(node: &Node, command: &str) -> Value {
 
 #[test]
 fn a_queue_of_release_0_3_0_opens_whole() {
-    let directory = prepare("queue-3", PLAINTEXT);
+    check_queue("queue-3");
+}
+
+#[test]
+fn a_queue_of_release_0_4_0_opens_whole() {
+    check_queue("queue-4");
+}
+
+fn check_queue(fixture: &str) {
+    let directory = prepare(fixture, PLAINTEXT);
     let reported = read_reported(&directory);
     // The second start reads what the first one replayed.
     for is_last_start in [false, true] {

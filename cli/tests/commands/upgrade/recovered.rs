@@ -11,7 +11,16 @@ use super::{BINARY, CLUSTER_ID, Node, PLAINTEXT, eventually, prepare, read_repor
 
 #[test]
 fn a_cluster_that_release_0_3_0_recovered_opens_whole() {
-    let directory = prepare("recovered-3", PLAINTEXT);
+    check_recovered("recovered-3");
+}
+
+#[test]
+fn a_cluster_that_release_0_4_0_recovered_opens_whole() {
+    check_recovered("recovered-4");
+}
+
+fn check_recovered(fixture: &str) {
+    let directory = prepare(fixture, PLAINTEXT);
     let reported = read_reported(&directory);
     for tiered in [
         "tiered-0/00000000000000000000.log",
