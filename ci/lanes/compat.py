@@ -16,13 +16,13 @@ import tempfile
 from support import cargo
 from support.cli import Cli
 from support.run import Failed, lane
-from system.compatibility import arguments, behaviour, crates, node, outcomes, sandbox, snapshot
+from system.compatibility import arguments, behaviour, crates, mirror, node, outcomes, sandbox, snapshot
 
 
 def probe(binary: pathlib.Path) -> set[str]:
     with tempfile.TemporaryDirectory() as directory:
         cli = Cli(binary, pathlib.Path(directory))
-        return {*arguments.facts(cli), *node.facts(cli), *sandbox.facts(cli)}
+        return {*arguments.facts(cli), *node.facts(cli), *mirror.facts(cli), *sandbox.facts(cli)}
 
 
 def compat(given: argparse.Namespace) -> dict[str, int]:

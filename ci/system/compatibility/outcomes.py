@@ -38,7 +38,7 @@ def known_failures(table: str, releases: Collection[str], changelog: str) -> dic
                          f"title of the breaking change, but found {row!r}")
         release, test, broken_by, title = fields
         if broken_by not in itertools.takewhile(release.__ne__, titles):
-            raise Failed(f"{KNOWN_FAILURES.name}: {test} is broken by {broken_by}, but {CHANGELOG.name} has no such version after {release}")
+            raise Failed(f"{KNOWN_FAILURES.name}: {test} is broken by {broken_by}, but the changelog has no such version after {release}")
         if title not in titles[broken_by]:
             raise Failed(f'{test} of {release} is a known failure, but "Breaking changes" of {broken_by} in {CHANGELOG.name} has no entry '
                          f"that begins with **{title}.**")
