@@ -179,10 +179,12 @@ class Issuer:
         return f"{signed}.{_base64url(_run('openssl', 'dgst', '-sha256', '-sign', self.key, stdin=signed.encode()))}"
 
     @contextlib.contextmanager
-    def serve(self, clients: Mapping[str, str], identity: Identity | None = None, seconds: int = 3600) -> Iterator[str]:
+    def serve(self, clients: Mapping[str, str], identity: Identity | None = None, seconds: int = 3600,
+              client_authority: pathlib.Path | None = None) -> Iterator[str]:
         """Serves `GET /jwks` and `POST /token` on loopback, and yields the base URL. With an identity, it uses HTTPS.
 
         `clients` maps client ids to secrets, for the client credentials grant. A token's subject is the client id.
+        With `client_authority`, the server demands a client certificate from that authority.
         """
         issuer = self
 
@@ -222,6 +224,9 @@ class Issuer:
             if identity:
                 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
                 context.load_cert_chain(identity.cert, identity.key)
+                if client_authority:
+                    context.verify_mode = ssl.CERT_REQUIRED
+                    context.load_verify_locations(client_authority)
                 server.socket = context.wrap_socket(server.socket, server_side=True)
             threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
             try:

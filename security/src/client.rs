@@ -108,8 +108,11 @@ impl ClientSecurity {
         let ignored = Vec::from_iter(ignored.cloned()).join(", ");
         let of_keys =
             (!ignored.is_empty()).then(|| format!("these settings have no effect: {ignored}"));
-        let of_jaas = mechanism.and_then(|mechanism| mechanism.ignored_options(keys));
-        of_keys.into_iter().chain(of_jaas).collect()
+        let of_jaas = mechanism.map(|mechanism| mechanism.ignored_options(keys));
+        of_keys
+            .into_iter()
+            .chain(of_jaas.unwrap_or_default())
+            .collect()
     }
 }
 

@@ -19,7 +19,7 @@ def jaas(trusted, options=""):
 def setup(binary, tmp_path):
     issuer, identity, port = Issuer(tmp_path), Authority(tmp_path).issue("provider", is_ca=True), steady_port()
     with issuer.serve({"app": "a%2Bb+c"}, identity, seconds=4) as url:
-        node = Node(binary, tmp_path / "data", port, settings=jaas(identity.cert, "debug=true") | {
+        node = Node(binary, tmp_path / "data", port, settings=jaas(identity.cert, 'debug=true ssl.keystore.location="missing.jks"') | {
             "listeners": f"SASL_PLAINTEXT://{HOST}:{port}", "sasl.enabled.mechanisms": "OAUTHBEARER",
             "sasl.oauthbearer.jwks.endpoint.url": f"{url}/jwks", "sasl.oauthbearer.expected.issuer": issuer.issuer,
             "sasl.oauthbearer.expected.audience": issuer.audience}).start()
@@ -74,11 +74,26 @@ def test_the_first_token_of_a_new_key_is_accepted(setup, tmp_path):
 
 def test_mistakes_and_ignored_options_are_named(setup, tmp_path):
     setup.node.says("no effect: debug")
+    setup.node.says("gets no client certificate", "missing.jks")
     done = setup.run("topics list", jaas(setup.identity.cert, "audience=hidden") | {"sasl.login.read.timeout.ms": 1})
     assert done.returncode == 0 and "hidden" not in done.stderr
     assert done.stderr.count("no effect: audience") == done.stderr.count("no effect: sasl.login.read.timeout.ms") == 1
     assert "401 Unauthorized (invalid_client)" in setup.run("topics list", {"sasl.oauthbearer.header.urlencode": "false"}).stderr
     assert "TLS failed" in setup.run("topics list", jaas(Authority(tmp_path, "other").cert)).stderr
+
+
+def test_an_unusable_key_store_fails_a_login_only_if_the_provider_demands_a_certificate(setup, tmp_path):
+    authority, missing = Authority(tmp_path, "clients"), 'ssl.keystore.location="missing.jks"'
+    (tmp_path / "garbage").write_text("no key")
+    for options in missing, f'ssl.keystore.location="{tmp_path}/garbage"', 'ssl.keystore.type="PKCS11"':
+        done = setup.run("topics list", jaas(setup.identity.cert, options))
+        assert done.returncode == 0 and done.stderr.count("gets no client certificate: ssl.keystore.") == 1, done.stderr
+    with setup.issuer.serve({"app": "a%2Bb+c"}, setup.identity, client_authority=authority.cert) as url:
+        strict = {"sasl.oauthbearer.token.endpoint.url": f"{url}/token"}
+        done = setup.run("topics list", strict | jaas(setup.identity.cert, missing))
+        assert done.returncode == 1 and "the key store is unusable: ssl.keystore.location: missing.jks" in done.stderr, done.stderr
+        done = setup.run("topics list", strict | jaas(setup.identity.cert, f'ssl.keystore.location="{authority.issue("app").pem()}"'))
+        assert (done.returncode, done.stderr) == (0, "")
 
 
 @pytest.mark.parametrize(("trusted", "logged"), [("ca", "Not Implemented"), ("store", "Not Implemented"), ("other", "UnknownIssuer")])

@@ -1,5 +1,6 @@
 //! The identity provider's endpoints: `file:`, `http:` and `https:` URLs. Every call blocks.
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use ureq::http::{Response, Uri};
 use super::options::HTTPS_OPTIONS;
 use crate::jaas::Entry;
 use crate::keys::{ConfigError, Keys, Secret};
-use crate::tls::http_agent;
+use crate::tls::{Tls, http_agent};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_BYTES: u64 = 1 << 20;
@@ -18,7 +19,25 @@ const MAX_BYTES: u64 = 1 << 20;
 #[derive(Debug)]
 pub(super) enum Endpoint {
     File(String),
-    Http(Uri, ureq::Agent),
+    /// The error says why the configured key store is not used.
+    Http(Uri, ureq::Agent, Option<ConfigError>),
+}
+
+/// Returns the `ssl.*` options of a JAAS entry, and why its key store was left out of them, if it was.
+///
+/// Release 0.3.0 ignored the key store, so an unusable one must not fail a login at a provider that needs no certificate.
+pub(super) fn https_options(
+    jaas: Option<&Entry>,
+) -> (BTreeMap<String, String>, Option<ConfigError>) {
+    let options = HTTPS_OPTIONS
+        .iter()
+        .filter_map(|&name| Some((name.to_owned(), jaas?.option(name)?.to_owned())));
+    let mut options = BTreeMap::from_iter(options);
+    let unusable = Tls::check_key_store(&Keys::new(&options)).err();
+    if unusable.is_some() {
+        options.retain(|name, _| !name.starts_with("ssl.keystore."));
+    }
+    (options, unusable)
 }
 
 impl Endpoint {
@@ -45,17 +64,15 @@ impl Endpoint {
         let uri = url
             .parse()
             .map_err(|_| keys.error(key, "is not a valid URL"))?;
-        let options = HTTPS_OPTIONS
-            .iter()
-            .filter_map(|&name| Some((name.to_owned(), jaas?.option(name)?.to_owned())));
-        let agent = http_agent(&Keys::new(&options.collect()), &uri, TIMEOUT)?;
-        Ok(Self::Http(uri, agent))
+        let (options, unusable_key_store) = https_options(jaas);
+        let agent = http_agent(&Keys::new(&options), &uri, TIMEOUT)?;
+        Ok(Self::Http(uri, agent, unusable_key_store))
     }
 
     /// Reads the file, or sends a GET, or a POST if there is a form. `PermissionDenied` means that a retry is unlikely to help.
     pub(super) fn call(&self, form: Option<&Form>) -> io::Result<String> {
-        let (uri, agent) = match self {
-            Self::Http(uri, agent) => (uri, agent),
+        let (uri, agent, unusable_key_store) = match self {
+            Self::Http(uri, agent, unusable) => (uri, agent, unusable),
             Self::File(path) => {
                 return std::fs::read_to_string(path)
                     .map_err(|error| io::Error::other(format!("{path}: {error}")));
@@ -81,10 +98,14 @@ impl Endpoint {
                     .authority()
                     .and_then(|all| all.as_str().rsplit('@').next())
                     .unwrap_or_default();
-                io::Error::new(
-                    error.kind(),
-                    format!("the identity provider at {host}: {error}"),
-                )
+                let mut text = format!("the identity provider at {host}: {error}");
+                // Servers demand a certificate with an alert, a reset or a status, so any failure may have this cause.
+                if let Some(why) = unusable_key_store {
+                    text += &format!(
+                        "; no client certificate was sent, because the key store is unusable: {why}"
+                    );
+                }
+                io::Error::new(error.kind(), text)
             })
     }
 }

@@ -51,9 +51,24 @@ pub(super) fn extensions(keys: &Keys<'_>, entry: Option<&Entry>) -> Result<Secre
 }
 
 impl Mechanism {
-    /// Returns a warning if the mechanism's JAAS entry has options that neither a client nor a listener applies. Unstable.
+    /// Returns warnings about the options of the mechanism's JAAS entry that have no effect. Blocks. Unstable.
     #[doc(hidden)]
-    pub fn ignored_options(self, keys: &Keys<'_>) -> Option<String> {
+    pub fn ignored_options(self, keys: &Keys<'_>) -> Vec<String> {
+        let Ok(Some(entry)) = self.jaas(&keys.of_mechanism(self.name())) else {
+            return Vec::new();
+        };
+        let key_store = cfg_select! {
+            feature = "tls" => (self == Self::OAuthBearer).then(|| super::endpoint::https_options(Some(&entry)).1).flatten(),
+            _ => None::<ConfigError>,
+        };
+        let key_store = key_store.map(|why| {
+            format!("the key store in the JAAS options of OAUTHBEARER is unusable, so the identity provider gets no client certificate: {why}")
+        });
+        Vec::from_iter(self.unknown_options(entry).into_iter().chain(key_store))
+    }
+
+    /// Returns a warning if the entry has options that neither a client nor a listener applies.
+    fn unknown_options(self, entry: Entry) -> Option<String> {
         let is_applied = |name: &str| match self {
             Self::OAuthBearer => {
                 ["clientId", "clientSecret", "scope"].contains(&name)
@@ -63,7 +78,6 @@ impl Mechanism {
             Self::Plain if name.starts_with("user_") => true,
             _ => ["username", "password", "tokenauth"].contains(&name),
         };
-        let entry = self.jaas(&keys.of_mechanism(self.name())).ok()??;
         let ignored = entry.options.into_keys().filter(|name| !is_applied(name));
         let ignored = Vec::from_iter(ignored).join(", ");
         (!ignored.is_empty()).then(|| {

@@ -1,5 +1,6 @@
 //! Builds the rustls configurations of a listener or a client.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -78,6 +79,15 @@ impl Tls {
         let settings = Settings::read(keys, role)?;
         let loaded = Mutex::new(settings.build(&settings.contents()?)?);
         Ok(Self { settings, loaded })
+    }
+
+    /// Reads a client's key store, and fails if one is configured and unusable. Blocks.
+    pub(crate) fn check_key_store(keys: &Keys<'_>) -> Result<(), ConfigError> {
+        let Some(store) = Store::of_key(keys)? else {
+            return Ok(());
+        };
+        let defaults = Settings::read(&Keys::new(&BTreeMap::new()), Role::Client)?;
+        defaults.identity(&store, &store.read()?).map(drop)
     }
 
     /// Reads the stores again, and returns true if they have changed. Only new connections use the change. Blocks.

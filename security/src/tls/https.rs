@@ -1,9 +1,9 @@
 //! Builds blocking HTTP clients. They trust by the same rules as Kafka connections, which ureq's own TLS cannot be told to do.
 
-use std::io::{Read as _, Write as _};
+use std::io::{self, Read as _, Write as _};
 use std::time::Duration;
 
-use rustls::{ClientConnection, StreamOwned};
+use rustls::{AlertDescription, ClientConnection, StreamOwned};
 use ureq::http::Uri;
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{
@@ -58,15 +58,9 @@ impl<Tcp: Transport> Connector<Tcp> for TlsConnector {
             .0
             .connect_to_host(details.uri.host().unwrap_or_default())?;
         session.complete_io(&mut socket).map_err(|error| {
-            let of_tls = error
-                .get_ref()
-                .and_then(|inner| inner.downcast_ref::<rustls::Error>());
             // An explained error is not retried, and a proxy sends this alert while it has no certificate.
-            let passing = rustls::Error::AlertReceived(rustls::AlertDescription::InternalError);
-            of_tls
-                .filter(|it| **it != passing)
-                .map(explain)
-                .unwrap_or(error)
+            let passing = rustls::Error::AlertReceived(AlertDescription::InternalError);
+            explain_if(error, |it| *it != passing)
         })?;
         let config = details.config;
         Ok(Some(TlsTransport {
@@ -74,6 +68,16 @@ impl<Tcp: Transport> Connector<Tcp> for TlsConnector {
             plaintext: LazyBuffers::new(config.input_buffer_size(), config.output_buffer_size()),
         }))
     }
+}
+
+fn explain_if(error: io::Error, is_lasting: impl Fn(&rustls::Error) -> bool) -> io::Error {
+    let of_tls = error
+        .get_ref()
+        .and_then(|inner| inner.downcast_ref::<rustls::Error>());
+    of_tls
+        .filter(|it| is_lasting(it))
+        .map(explain)
+        .unwrap_or(error)
 }
 
 struct TlsTransport {
@@ -101,7 +105,10 @@ impl Transport for TlsTransport {
 
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, ureq::Error> {
         self.stream.sock.set_timeout(timeout);
-        let len = self.stream.read(self.plaintext.input_append_buf())?;
+        // In TLS 1.3, a server demands a certificate only after the client has finished its handshake.
+        let demand = rustls::Error::AlertReceived(AlertDescription::CertificateRequired);
+        let read = self.stream.read(self.plaintext.input_append_buf());
+        let len = read.map_err(|error| explain_if(error, |it| *it == demand))?;
         self.plaintext.input_appended(len);
         Ok(len != 0)
     }

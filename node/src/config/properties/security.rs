@@ -264,7 +264,11 @@ fn warn_of_ignored(pairs: &Pairs, settings: &Settings, warnings: &mut Vec<String
     {
         for mechanism in sasl.iter().flat_map(|sasl| sasl.server.mechanisms()) {
             let ignored = mechanism.ignored_options(&Keys::of_listener(pairs, name));
-            warnings.extend(ignored.map(|text| format!("listener {name}: {text}")));
+            warnings.extend(
+                ignored
+                    .iter()
+                    .map(|text| format!("listener {name}: {text}")),
+            );
         }
     }
     let has_file = Keys::new(pairs).get(JAAS_FILE).is_some();
