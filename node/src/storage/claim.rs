@@ -8,8 +8,7 @@ use highwater_core::mutant;
 use highwater_core::wire::Uuid;
 
 use crate::io::{disk, entropy};
-use crate::storage::data_format::{self, DATA_FORMAT};
-use crate::storage::{HELD, replace};
+use crate::storage::{HELD, data_format, replace};
 
 const MARKER: &str = "highwater.data";
 /// The marker while it is being written: what a crash in the first start leaves.
@@ -112,9 +111,7 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
         }
         Err(error) => return Err(error),
     };
-    if format != Some(DATA_FORMAT) {
-        data_format::record(data).await;
-    }
+    data_format::record_at_start(data, format).await;
     let folders = sweep(data).await?;
     let stopped_epoch = take_stopped(data).await?;
     Ok(Claimed {

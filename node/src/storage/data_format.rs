@@ -9,8 +9,12 @@ use crate::storage::replace;
 /// A file of its own, because release 5cb0c9f refuses a `highwater.data` with a line that it does not know.
 const FILE: &str = "highwater.format";
 
-/// The format that this release writes. It reads this format and all older ones.
-pub(crate) const DATA_FORMAT: u32 = 4;
+/// The newest format that this release reads. It reads all older ones too.
+const DATA_FORMAT: u32 = 4;
+
+/// The format that a node writes until the cluster's feature level is above 4. It does not rise with [`DATA_FORMAT`], because release
+/// 0.4.0 must open the directory until then.
+const FORMAT_AT_START: u32 = 4;
 
 /// Returns the format that the directory records, or `None` if it records none: it is new, or from de8bfa8 or 5cb0c9f.
 ///
@@ -42,9 +46,12 @@ pub(crate) async fn check(data: &Path) -> io::Result<Option<u32>> {
     Err(io::Error::new(ErrorKind::InvalidData, why))
 }
 
-/// Records [`DATA_FORMAT`] in the directory.
-pub(crate) async fn record(data: &Path) {
-    let text = format!("format={DATA_FORMAT}\n");
+/// Records [`FORMAT_AT_START`] in the directory, unless the `recorded` format is that or a newer one.
+pub(crate) async fn record_at_start(data: &Path, recorded: Option<u32>) {
+    if recorded >= Some(FORMAT_AT_START) {
+        return;
+    }
+    let text = format!("format={FORMAT_AT_START}\n");
     // A node must start on a full disk. Without this file, an older release still stops at a feature level that it does not know.
     if let Err(error) = replace(&data.join(FILE), text.as_bytes()).await {
         tracing::warn!(event = "data_format_write_failed", %error, "failed to record the data format; the next start will retry");
