@@ -14,6 +14,7 @@ use serde_json::json;
 
 use crate::ops::brokers::{self, Brokers, Feature, features};
 use crate::ops::quorum::Quorum;
+use crate::ops::upgrade::Upgrade;
 use crate::out::{Failure, Out, cell, to_rows};
 use crate::reach::Reach;
 use rebalance::Goal;
@@ -71,7 +72,10 @@ enum Command {
         /// The node's ID.
         id: i32,
     },
-    /// Finish an upgrade by raising highwater.metadata.version. Older releases cannot start on the cluster's data afterwards.
+    /// Finish an upgrade by raising highwater.metadata.version. This cannot be undone.
+    ///
+    /// Until the level is raised, a node can go back to its previous release, if that is 0.4.0 or later. Releases before 0.4.0 refuse a
+    /// data directory as soon as a later release has started on it. See docs/upgrading.md.
     Upgrade,
 }
 
@@ -134,7 +138,9 @@ async fn describe(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     // To clients Kafka names any broker in the controller's place; the quorum knows better.
     let named = brokers.controller.filter(|_| fault.is_none());
     let features = features(client).await?;
-    show(out, &brokers, quorum.leader.or(named), &quorum, &features)?;
+    let upgrade = crate::ops::upgrade::check(client, &brokers.live, &features).await;
+    let controller = quorum.leader.or(named);
+    show(out, &brokers, controller, &quorum, &features, &upgrade)?;
     out.flush()?;
     fault.map_or(Ok(()), Err)
 }
@@ -145,6 +151,7 @@ fn show(
     controller: Option<i32>,
     quorum: &Quorum,
     features: &[Feature],
+    upgrade: &Upgrade,
 ) -> Result<(), Failure> {
     let (voters, observers) = (
         quorum::rows("voter", &quorum.progress(&quorum.voters)),
@@ -159,6 +166,7 @@ fn show(
             "quorum": voters,
             "observers": observers,
             "features": features,
+            "is_upgrade_unfinished": upgrade.is_unfinished(),
         }));
     }
     out.text(&format!(
@@ -192,6 +200,10 @@ fn show(
             out.line("")?;
             out.rows(columns, rows)?;
         }
+    }
+    if let Some(step) = upgrade::next_step(upgrade) {
+        out.line("")?;
+        out.text(&format!("the upgrade is unfinished: {step}"))?;
     }
     Ok(())
 }

@@ -21,3 +21,4 @@ pub(crate) mod reset;
 pub(crate) mod share;
 pub(crate) mod topics;
 pub(crate) mod transactions;
+pub(crate) mod upgrade;

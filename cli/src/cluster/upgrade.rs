@@ -7,7 +7,21 @@ use highwater_core::wire::generated::UpdateFeaturesRequest;
 use highwater_core::wire::generated::update_features_request::FeatureUpdateKey;
 use serde_json::json;
 
+use crate::ops::upgrade::Upgrade;
 use crate::out::{Failure, Out};
+
+/// Returns what the operator has to do, if an upgrade is unfinished.
+pub(super) fn next_step(upgrade: &Upgrade) -> Option<String> {
+    match upgrade {
+        Upgrade::Rolling => Some(
+            "the brokers run different releases. Upgrade the remaining nodes, and then run `highwater cluster upgrade`".to_owned(),
+        ),
+        Upgrade::LevelNotRaised { level, supported } => Some(format!(
+            "{METADATA_VERSION} is {level}, and the brokers support {supported}. Once all nodes run the new release, run `highwater cluster upgrade`"
+        )),
+        Upgrade::Finished | Upgrade::Unknown => None,
+    }
+}
 
 pub(super) async fn run(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     let update = FeatureUpdateKey {

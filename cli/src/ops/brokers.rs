@@ -105,13 +105,17 @@ pub(crate) async fn list(client: &mut Client, topics: &[Topic]) -> Result<Broker
     })
 }
 
-/// Returns the finalized feature levels (KIP-584).
-pub(crate) async fn features(client: &mut Client) -> Result<Vec<Feature>, Failure> {
-    let request = ApiVersionsRequest {
+pub(crate) fn api_versions_request() -> ApiVersionsRequest {
+    ApiVersionsRequest {
         client_software_name: "highwater".into(),
         client_software_version: env!("CARGO_PKG_VERSION").into(),
         ..ApiVersionsRequest::default()
-    };
+    }
+}
+
+/// Returns the finalized feature levels (KIP-584).
+pub(crate) async fn features(client: &mut Client) -> Result<Vec<Feature>, Failure> {
+    let request = api_versions_request();
     let answer = client
         .ask(
             Whom::Anyone,

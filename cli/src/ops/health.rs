@@ -14,7 +14,6 @@ use highwater_core::health::{
     PENDING_OFFSETS, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, UNREADABLE_OBJECTS, UNRECOVERED,
     UNRECOVERED_OBJECTS, WENT_BACK,
 };
-use highwater_core::wire::generated::ApiVersionsRequest;
 
 use super::brokers::{self, Broker, Brokers};
 use super::moves::{self, Adding};
@@ -95,11 +94,7 @@ fn ids(brokers: &[Broker]) -> Vec<i32> {
 ///
 /// Without a controller no broker is fenced, so the metadata can list brokers that are gone.
 async fn probe(client: &mut Client, brokers: Vec<i32>) -> (Vec<i32>, Vec<i32>) {
-    let request = ApiVersionsRequest {
-        client_software_name: "highwater".into(),
-        client_software_version: env!("CARGO_PKG_VERSION").into(),
-        ..ApiVersionsRequest::default()
-    };
+    let request = brokers::api_versions_request();
     let (mut live, mut unreachable) = (Vec::new(), Vec::new());
     for broker in brokers {
         match client.once(Whom::Broker(broker), &request).await {
