@@ -24,6 +24,7 @@ mod recover;
 #[cfg(test)]
 mod reference;
 mod sandbox;
+mod sandbox_api;
 mod schema;
 mod start;
 mod test;

@@ -1,7 +1,6 @@
 //! `highwater sandbox`: a throwaway cluster in this process.
 
 mod command;
-pub(crate) mod http;
 pub(crate) mod registry;
 mod routes;
 mod schedule;
@@ -18,6 +17,7 @@ use serde_json::json;
 
 use crate::console::{Console, Embedded};
 use crate::out::{Failure, Format, Out, warn};
+use crate::sandbox_api;
 pub(crate) use command::{Variables, say, shell_quoted};
 use schedule::Faults;
 
@@ -164,7 +164,7 @@ async fn serve(
         console.use_registry(&registry_url).map_err(Failure::Said)?;
     }
     let (target, faults) = (Arc::clone(sandbox), Arc::clone(faults));
-    let handler: http::Handler =
+    let handler: sandbox_api::Handler =
         Arc::new(move |request| routes::respond(&target, &faults, request));
     let console = console
         .map(|console| console.listen(&sandbox.bootstrap_servers(), Some(Arc::clone(&handler))));
@@ -199,7 +199,7 @@ async fn serve(
     tokio::select! {
         biased;
         code = work => code,
-        error = http::serve(listener, handler) => Err(failed(error)),
+        error = sandbox_api::serve(listener, handler) => Err(failed(error)),
         error = registry::serve(registry, Arc::default()) => Err(registry_failed(error)),
         Some(why) = async { Some(console?.serve().await) } => Err(Failure::Said(why)),
     }

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::api::{ApiError, Outcome, PAGE_ROWS};
 use super::routes::{Call, State};
-use crate::sandbox::http::Request;
+use crate::sandbox_api::Request;
 
 pub(super) async fn overview(call: Call<'_>) -> Outcome {
     let (health, survey) = tokio::join!(call.session.health(), call.session.survey());

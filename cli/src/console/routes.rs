@@ -17,7 +17,7 @@ use super::server::json_response;
 use super::sessions::{self, Session, Sessions};
 use super::{acls, actions, broker, groups, overview, queues, records, topics};
 use crate::out::collect_warnings;
-use crate::sandbox;
+use crate::sandbox_api;
 
 /// Requests for records at a time, of all users. Each holds a decompressed batch.
 const MAX_SCANS: usize = 4;
@@ -27,7 +27,7 @@ const VIEW_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct State {
     pub(super) connector: Connector,
-    pub(super) sandbox: Option<sandbox::http::Handler>,
+    pub(super) sandbox: Option<sandbox_api::Handler>,
     pub(super) scans: Semaphore,
     sessions: Sessions,
     is_read_only: bool,
@@ -101,7 +101,7 @@ impl State {
     pub(super) fn new(
         connector: Connector,
         is_read_only: bool,
-        sandbox: Option<sandbox::http::Handler>,
+        sandbox: Option<sandbox_api::Handler>,
     ) -> Self {
         Self {
             sessions: Sessions::new(&connector),

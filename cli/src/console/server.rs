@@ -18,7 +18,7 @@ use super::connect::Connector;
 use super::guard::Guard;
 use super::routes::{self, State};
 use super::{Console, assets};
-use crate::sandbox::http::Handler;
+use crate::sandbox_api::Handler;
 
 const LIMITS: Limits = Limits {
     max_connections: 128,

@@ -9,7 +9,7 @@ use highwater::http::{self, Limits, Service, StatusCode};
 use highwater_io_real::net;
 use serde_json::{Value, json};
 
-use super::http::{LIMITS, check_origin};
+use crate::sandbox_api::{LIMITS, check_origin};
 use crate::schema::{MAX_SCHEMA_BYTES, SchemaId};
 use crate::web;
 

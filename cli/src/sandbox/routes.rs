@@ -7,8 +7,8 @@ use highwater::http::StatusCode;
 use highwater_sandbox::{Error, Fault, NodeId, PartitionStatus, Sandbox, Status};
 use serde_json::{Map, Value, json};
 
-use super::http::{Request, Response};
 use super::schedule::{self, Faults};
+use crate::sandbox_api::{Request, Response};
 
 type Handler = fn(&Sandbox, &Query<'_>) -> Result<Value, Error>;
 

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::web;
 
-pub(super) const LIMITS: Limits = Limits {
+pub(crate) const LIMITS: Limits = Limits {
     max_connections: 32,
     is_evicting: false,
     max_head_bytes: 8 << 10,
@@ -34,12 +34,12 @@ pub(crate) struct Request {
 pub(crate) struct Response {
     pub(crate) status: StatusCode,
     /// The method for the `Allow` header of a 405.
-    pub(super) allow: Option<&'static str>,
+    pub(crate) allow: Option<&'static str>,
     pub(crate) body: Value,
 }
 
 impl Response {
-    pub(super) fn new(status: StatusCode, body: Value) -> Self {
+    pub(crate) fn new(status: StatusCode, body: Value) -> Self {
         Self {
             status,
             allow: None,
@@ -47,7 +47,7 @@ impl Response {
         }
     }
 
-    pub(super) fn error(status: StatusCode, message: &str) -> Self {
+    pub(crate) fn error(status: StatusCode, message: &str) -> Self {
         Self::new(status, json!({"error": message}))
     }
 }
@@ -58,7 +58,7 @@ pub(crate) type Handler = Arc<dyn Fn(&Request) -> Response + Send + Sync>;
 struct Api(Handler);
 
 /// Serves connections until the listener breaks, and returns that error.
-pub(super) async fn serve(listener: net::Listener, handler: Handler) -> io::Error {
+pub(crate) async fn serve(listener: net::Listener, handler: Handler) -> io::Error {
     http::serve(listener, None, LIMITS, Arc::new(Api(handler))).await
 }
 
@@ -94,7 +94,7 @@ fn encode(
     response
 }
 
-pub(super) fn check_origin(request: &http::Request) -> Result<(), &'static str> {
+pub(crate) fn check_origin(request: &http::Request) -> Result<(), &'static str> {
     let headers = request.headers();
     // A browser sends Origin with every POST. A page that has pointed its own host name at 127.0.0.1 sends that name as Host.
     if headers.contains_key(ORIGIN) {
