@@ -21,7 +21,7 @@ use madsim::task::NodeId;
 
 pub(crate) use rights::Right;
 
-use crate::cluster::Machine;
+use crate::library::cluster::Machine;
 use crate::plan::Feature;
 use crate::world::World;
 

@@ -24,7 +24,7 @@ use highwater_core::wire::generated::{
 use highwater_core::wire::generated::{StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest};
 use highwater_core::wire::{Message, Request};
 
-use crate::draw;
+use crate::library::draw;
 use crate::plan::Feature;
 use crate::topic::Topic;
 use crate::world::World;

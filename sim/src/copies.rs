@@ -17,7 +17,7 @@ use highwater_io_sim::{clock, disk, fault};
 use madsim::runtime::Handle;
 use madsim::task::NodeId;
 
-use crate::cluster::{DATA, Machine};
+use crate::library::cluster::{DATA, Machine};
 use crate::plan::{Feature, Plan};
 use crate::workload::mirror;
 use crate::world::{OFFSETS, TOPIC, World};

@@ -11,8 +11,8 @@ use madsim::runtime::NodeHandle;
 use madsim::task::JoinHandle;
 
 use crate::client::Client;
-use crate::cluster::{Cluster, client_machine};
-use crate::draw;
+use crate::library::cluster::{Cluster, client_machine};
+use crate::library::draw;
 use crate::plan::{Feature, Plan};
 use crate::topic::Topic;
 use crate::workload::consumer_protocol::Ownership;

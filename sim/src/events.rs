@@ -17,7 +17,8 @@ use highwater_raft::Newcomer;
 use madsim::task::NodeId;
 use tokio::sync::Notify;
 
-use crate::draw;
+use crate::library::cluster::ON_RESTART;
+use crate::library::draw;
 use crate::plan::{Feature, Features};
 
 thread_local! {
@@ -198,11 +199,12 @@ impl Kind {
 
 /// Starts to observe the nodes on this thread.
 pub(crate) fn observe() {
+    ON_RESTART.set(on_restart);
     highwater::observe(|event| {
         if highwater_io_sim::shadow::is_active() {
             return;
         }
-        crate::timeline::on_node_event(event);
+        crate::library::timeline::on_node_event(event);
         let node = madsim::plugin::node();
         if let Some(triggered) = OBSERVED.with_borrow_mut(|observed| observed.record(node, event)) {
             triggered.notify_one();
@@ -333,7 +335,7 @@ pub(crate) fn on_disk_replaced(node: NodeId) {
 }
 
 /// Records that the node's process starts again.
-pub(crate) fn on_restart(node: NodeId) {
+fn on_restart(node: NodeId) {
     OBSERVED.with_borrow_mut(|observed| observed.failed.remove(&node));
 }
 

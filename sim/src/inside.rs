@@ -13,7 +13,7 @@ use highwater_core::invariant::rest::{has_gone_on, images_agree, internal_waits}
 use highwater_io_sim::clock;
 use madsim::task::NodeId;
 
-use crate::cluster::Machine;
+use crate::library::cluster::Machine;
 use crate::rest::comes_about;
 use crate::world::World;
 

@@ -58,18 +58,7 @@
 #[cfg(highwater_workspace)]
 extern crate highwater_client_sim as highwater_client;
 
-// The library.
-mod aimed;
-mod cluster;
-mod delivery;
-mod draw;
-mod effects;
-mod random;
-mod replay;
-mod simulation;
-mod summary;
-mod timeline;
-mod trace;
+mod library;
 
 // Highwater's own tests.
 #[cfg(feature = "workloads")]
@@ -115,18 +104,20 @@ mod workload;
 #[cfg(feature = "workloads")]
 mod world;
 
-pub use cluster::{Cluster, ClusterBuilder, Target};
-pub use delivery::{Delivery, Guarantee};
-pub use effects::{Effects, Remote, RemoteError, Store};
 pub use highwater::Settings;
 pub use highwater_client::{ConsumerRecord, crash_point, sleep};
-pub use random::Fault;
-pub use replay::{Failure, Report};
+pub use library::cluster::{Cluster, ClusterBuilder, Target};
+pub use library::delivery::{Delivery, Guarantee};
+pub use library::effects::{Effects, Remote, RemoteError, Store};
+pub use library::random::Fault;
+pub use library::replay::{Failure, Report};
+pub use library::simulation::Simulation;
 #[cfg(feature = "workloads")]
 pub use runner::{Run, run};
-pub use simulation::Simulation;
 #[cfg(feature = "workloads")]
 pub use totals::Totals;
+
+use library::{cluster, draw, timeline};
 
 /// Returns the virtual time since the run began, as the timeline shows it.
 ///

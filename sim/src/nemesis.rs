@@ -13,13 +13,14 @@ use highwater_io_sim::{clock, task};
 use madsim::net::NetSim;
 use madsim::task::NodeId;
 
-use crate::cluster::{Cluster, Machine, restore_link};
 use crate::coverage::{Phase, Strikes};
 use crate::exclusions::Exclusion;
+use crate::library::cluster::{Cluster, Machine, restore_link};
+use crate::library::{draw, timeline};
 use crate::plan::steps::Step;
 use crate::plan::{Fault, Plan};
 use crate::world::World;
-use crate::{audit, cpu, crowd, draw, events, timeline};
+use crate::{audit, cpu, crowd, events};
 
 mod aimed;
 mod corruption;

@@ -8,8 +8,8 @@ use highwater_core::FlushPolicy;
 use highwater_io_sim::fault::DiskKnobs;
 use highwater_io_sim::store::StoreKnobs;
 
-use crate::draw;
 use crate::exclusions::Exclusion;
+use crate::library::draw;
 use crate::nemesis::SlowPlan;
 use crate::topic::TopicPlan;
 use crate::workload::consumer_protocol::ConsumerProtocolPlan;

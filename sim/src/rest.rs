@@ -14,8 +14,8 @@ use madsim::time::timeout;
 
 use crate::client::Client;
 use crate::client::cluster::{Placed, Placement};
-use crate::cluster::{Machine, retransmitted_by};
 use crate::crowd::Crowd;
+use crate::library::cluster::{Machine, retransmitted_by};
 use crate::plan::{Feature, Plan};
 use crate::time_limit::TimeLimit;
 use crate::workload::producer::Producer;

@@ -9,16 +9,16 @@ use std::time::{Duration, Instant};
 
 use clap::{Parser, ValueEnum};
 
-use crate::cluster::lock;
+use crate::library::cluster::lock;
+use crate::library::replay::isolate::Recording;
+use crate::library::replay::{Failure, Investigation, Report, Script, output_directory, parallel};
+use crate::library::trace::Trace;
 use crate::plan::steps::{Recovery, Selection, Step};
 use crate::plan::{Feature, Workload};
 use crate::probes::Aim;
-use crate::replay::isolate::Recording;
-use crate::replay::{Failure, Investigation, Report, Script, output_directory, parallel};
 use crate::search::Search;
 use crate::seed;
 use crate::totals::Totals;
-use crate::trace::Trace;
 
 /// The default number of runs for shrinking a short seed, and a full seed, which takes longer.
 const SHRINK_RUNS: (u64, u64) = (400, 60);

@@ -6,22 +6,23 @@ use highwater_core::invariant::history::Violation;
 use highwater_core::invariant::replicas::one_leader;
 use highwater_io_sim::clock;
 
-use crate::cluster::{Cluster, Machine};
 use crate::coverage::Coverage;
 use crate::cpu::{self, CpuTime};
 use crate::crowd::Crowd;
 use crate::exclusions::Exclusion;
+use crate::library::cluster::{Cluster, Machine};
+use crate::library::draw;
+use crate::library::replay::isolate::{self, Outcome, Recording};
+use crate::library::replay::{Failure, Script};
 use crate::nemesis::{Deeds, Nemesis};
 use crate::plan::steps::{Recovery, Step};
 use crate::plan::{Feature, Plan};
 use crate::probes::{self, PerProbe};
-use crate::replay::isolate::{self, Outcome, Recording};
-use crate::replay::{Failure, Script};
 use crate::totals::Totals;
 use crate::workload::groups::Book;
 use crate::workload::{table, tiered};
 use crate::world::World;
-use crate::{audit, copies, draw, events, inside, rest};
+use crate::{audit, copies, events, inside, rest};
 
 /// Simulated time in which somebody must get on, once faults are over, until everything has come to its end.
 const LIVE: Duration = Duration::from_secs(30);
@@ -287,7 +288,7 @@ async fn come_to_rest<'a>(
             && !Exclusion::DeadNodeIsNeeded
                 .applies_if(rest::needs_others(world, crowd, plan, &core).await)
         {
-            crate::timeline::fault(format!("{} never return", away.join(" and ")));
+            crate::library::timeline::fault(format!("{} never return", away.join(" and ")));
             events::cover(events::Kind::NodeStayedDead);
             world.tell_away(away);
             if world.counts().0 < plan.partitions as u64 {

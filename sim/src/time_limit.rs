@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use highwater_io_sim::clock;
 
-use crate::cluster::lock;
+use crate::library::cluster::lock;
 
 /// The limit before any extension.
 const LIMIT: Duration = Duration::from_secs(1_000);

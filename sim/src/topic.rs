@@ -14,8 +14,8 @@ pub(crate) use contents::{Contents, Scan};
 pub(crate) use ends::{Ends, HighWatermarks};
 pub(crate) use rows::{Row, Rows, TIME_HEADER};
 
-use crate::cluster::lock;
-use crate::draw;
+use crate::library::cluster::lock;
+use crate::library::draw;
 use crate::plan::{Feature, Features};
 use crate::workload::Signal;
 use crate::world::{TABLE, TOPIC};

@@ -13,11 +13,11 @@ use highwater_io_sim::{clock, fault};
 use madsim::task::NodeId;
 use tokio::sync::Notify;
 
-use crate::draw;
 use crate::events;
+use crate::library::draw;
+use crate::library::timeline;
 use crate::plan::{Feature, Features, Plan};
 use crate::time_limit::TimeLimit;
-use crate::timeline;
 use crate::topic::{Topic, TopicPlan};
 
 /// The least that producers wait between two requests, once faults are over or there is enough to read.

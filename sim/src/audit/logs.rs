@@ -15,8 +15,8 @@ use highwater_io_sim::shadow::{self, Survivors};
 use highwater_io_sim::{disk, fault};
 
 use super::{Checked, require};
-use crate::cluster::DATA;
-use crate::draw;
+use crate::library::cluster::DATA;
+use crate::library::draw;
 
 const JOURNAL: &str = "highwater.journal";
 

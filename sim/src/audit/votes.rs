@@ -14,7 +14,7 @@ use highwater_raft::live::Audit;
 use madsim::task::NodeId;
 
 use super::{Checked, Machines, require};
-use crate::cluster::DATA;
+use crate::library::cluster::DATA;
 
 #[derive(Debug)]
 pub(super) struct Votes {

@@ -16,7 +16,7 @@ use highwater_core::wire::generated::{
 use highwater_io_sim::clock;
 
 use super::Client;
-use crate::draw;
+use crate::library::draw;
 
 /// The kind of resource that a topic is (KIP-133).
 const OF_TOPIC: i8 = 2;

@@ -10,7 +10,7 @@ use highwater_core::wire::{Str, Uuid};
 use highwater_io_sim::clock;
 
 use super::Client;
-use crate::draw;
+use crate::library::draw;
 
 /// The topic that keeps the groups' offsets. Nobody here reads it, but its leaders are watched, too.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";

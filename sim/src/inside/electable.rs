@@ -13,8 +13,8 @@ use highwater_core::wire::Uuid;
 use highwater_core::{BrokerId, FlushPolicy, Node, Offset};
 use madsim::task::NodeId;
 
-use crate::cluster::Machine;
 use crate::events::{self, Kind};
+use crate::library::cluster::Machine;
 
 #[derive(Default)]
 struct Partition {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use highwater_core::{Node, QuorumMember};
 use madsim::task::NodeId;
 
-use crate::cluster::Machine;
+use crate::library::cluster::Machine;
 
 #[derive(Default)]
 struct View {

@@ -6,9 +6,9 @@ use highwater_io_sim::clock;
 use highwater_io_sim::entropy::Stream;
 
 use super::Nemesis;
+use crate::library::{draw, timeline};
 use crate::plan::steps::Step;
 use crate::probes::{self, Aim};
-use crate::{draw, timeline};
 
 /// A frequent probe would otherwise keep the cluster down.
 const MAX_STRIKES: usize = 5;

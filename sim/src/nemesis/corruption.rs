@@ -10,9 +10,10 @@ use highwater_core::recovery::{Recovery, SegmentFile};
 use highwater_io_sim::fault;
 use madsim::task::NodeId;
 
-use crate::cluster::DATA;
+use crate::events;
 use crate::inside::deletions;
-use crate::{draw, events};
+use crate::library::cluster::DATA;
+use crate::library::draw;
 
 const CHECKPOINT: &str = "highwater.checkpoint";
 

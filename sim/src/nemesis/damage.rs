@@ -10,12 +10,13 @@ use madsim::runtime::{Handle, NodeHandle};
 
 use super::corruption::{Damage, last_segments, log_directory};
 use super::{Nemesis, STOP};
-use crate::cluster::Machine;
 use crate::exclusions::Exclusion;
 use crate::inside::membership;
+use crate::library::cluster::Machine;
+use crate::library::draw;
 use crate::plan::Feature;
 use crate::workload::table;
-use crate::{draw, events, rest};
+use crate::{events, rest};
 
 /// The longest that a node which was killed may have been heard of for the last time before it.
 pub(super) const LAST_WORDS: Duration = Duration::from_millis(300);

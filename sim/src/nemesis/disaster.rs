@@ -15,9 +15,9 @@ use highwater_io_sim::{clock, store, task};
 use madsim::runtime::{Handle, NodeHandle};
 
 use super::Nemesis;
-use crate::cluster::{Machine, client_machine};
+use crate::library::cluster::{Machine, client_machine};
+use crate::library::{draw, timeline};
 use crate::plan::{Fault, Feature};
-use crate::{draw, timeline};
 use evidence::Evidence;
 use operator::Operator;
 

@@ -8,9 +8,10 @@ use madsim::net::NetSim;
 use madsim::task::NodeId;
 
 use super::Nemesis;
-use crate::cluster::{Machine, restore_link};
+use crate::events;
 use crate::exclusions::Exclusion;
-use crate::{draw, events, timeline};
+use crate::library::cluster::{Machine, restore_link};
+use crate::library::{draw, timeline};
 
 /// Simulated time after which no access to a disk is under way that began before the disk was mended, and may yet fail.
 const UNDER_WAY: Duration = Duration::from_secs(1);

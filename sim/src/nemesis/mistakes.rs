@@ -9,12 +9,13 @@ use highwater_io_sim::{clock, store};
 
 use super::Nemesis;
 use super::damage::LAST_WORDS;
-use crate::cluster::{ClusterBuilder, Machine, copy_controller_address};
 use crate::events::{self, Kind};
 use crate::exclusions::Exclusion;
+use crate::library::cluster::{ClusterBuilder, Machine, copy_controller_address};
+use crate::library::{draw, timeline};
 use crate::plan::Feature;
 use crate::workload::{access, tiered};
-use crate::{draw, inside, rest, timeline};
+use crate::{inside, rest};
 
 /// A drill's `remote.log.delete.delay.ms`. The two clusters need a few checks of the store to notice each other.
 const DRILL_DELETE_DELAY: Duration = Duration::from_secs(3);

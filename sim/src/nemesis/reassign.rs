@@ -15,8 +15,9 @@ use highwater_io_sim::clock;
 
 use super::Nemesis;
 use crate::client::Client;
+use crate::library::{draw, timeline};
+use crate::rest;
 use crate::world::OFFSETS;
-use crate::{draw, rest, timeline};
 
 impl Nemesis<'_> {
     /// Sends a few requests for one partition, and does not wait for the moves: the next faults hit them.

@@ -7,9 +7,10 @@ use highwater_io_sim::{clock, fault};
 
 use super::Nemesis;
 use super::damage::LAST_WORDS;
-use crate::cluster::{DATA, Machine};
+use crate::library::cluster::{DATA, Machine};
+use crate::library::draw;
 use crate::world::{TABLE, TOPIC};
-use crate::{copies, draw, events};
+use crate::{copies, events};
 
 /// How long the nemesis waits for the copy to begin.
 const COPY_BEGINS: Duration = Duration::from_secs(10);

@@ -10,8 +10,9 @@ use madsim::time::timeout;
 use super::Nemesis;
 use crate::crowd::Crowd;
 use crate::events::{self, Kind};
+use crate::library::{draw, timeline};
+use crate::rest;
 use crate::workload::producer::Producer;
-use crate::{draw, rest, timeline};
 
 /// The time to the first acknowledged record. A first start does about 20 fsyncs in a row.
 const FORMS: Duration = Duration::from_secs(90);

@@ -5,8 +5,9 @@ use std::time::Duration;
 use highwater_io_sim::clock;
 
 use super::Nemesis;
-use crate::cluster::{Machine, restore_link};
-use crate::{copies, draw, events};
+use crate::library::cluster::{Machine, restore_link};
+use crate::library::draw;
+use crate::{copies, events};
 
 /// How long the nemesis waits for the leader's log to grow, before and after it isolates the leader.
 const MAX_WAIT: Duration = Duration::from_secs(15);

@@ -9,13 +9,14 @@ use madsim::time::timeout;
 
 use super::{Nemesis, STOP};
 use crate::client::cluster::{Placed, Placement};
-use crate::cluster::{Machine, reset_timed_out};
 use crate::crowd::Crowd;
 use crate::exclusions::Exclusion;
+use crate::library::cluster::{Machine, reset_timed_out};
+use crate::library::{draw, timeline};
 use crate::plan::{Fault, MAY_LAG_MS, Plan};
 use crate::workload::producer::Producer;
 use crate::workload::quitter;
-use crate::{draw, inside, rest, timeline};
+use crate::{inside, rest};
 
 /// Within which voters elect another leader of the quorum, even if the first attempts fail.
 const ELECTION: Duration = Duration::from_secs(6);

@@ -6,11 +6,12 @@ use highwater_core::QuorumMember;
 use highwater_core::wire::generated::{AddRaftVoterRequest, RemoveRaftVoterRequest};
 
 use super::Nemesis;
-use crate::cluster::Machine;
 use crate::events::{self, Kind};
 use crate::inside::membership;
+use crate::library::cluster::Machine;
+use crate::library::{draw, timeline};
 use crate::plan::Feature;
-use crate::{draw, rest, timeline};
+use crate::rest;
 
 impl Nemesis<'_> {
     /// Removes a voter, or adds an observer. It does not wait long for the result, so the next faults may hit the change.

@@ -5,10 +5,11 @@ use highwater_core::FlushPolicy;
 use highwater_io_sim::{fault, store};
 
 use super::{Feature, Plan};
-use crate::cluster::{Cluster, ClusterBuilder};
+use crate::inside;
+use crate::library::cluster::{Cluster, ClusterBuilder};
+use crate::library::draw;
 use crate::workload::{access, expiry, tiered};
 use crate::world::World;
-use crate::{draw, inside};
 
 /// `log.cleaner.backoff.ms` of a lazy cleaner: longer than most short seeds inject faults.
 const LAZY_CLEANER_MS: u32 = 20_000;

@@ -7,8 +7,8 @@ use clap::ValueEnum;
 use highwater_io_sim::fault::DiskKnobs;
 
 use super::{Fault, Feature, Features, MAY_LAG_MS, Plan};
-use crate::draw;
 use crate::exclusions::Exclusion;
+use crate::library::draw;
 use crate::nemesis::SlowPlan;
 
 /// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read

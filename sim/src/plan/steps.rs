@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Fault, Feature, Plan, SITES, Workload};
 use crate::exclusions::Exclusion;
+use crate::library::replay::Script;
+use crate::library::{draw, timeline};
 use crate::probes::Aim;
-use crate::replay::Script;
-use crate::{draw, timeline};
 
 /// The indexes of the plan and of the list among a seed's streams.
 const PLAN_STREAM: u64 = 1 << 61;

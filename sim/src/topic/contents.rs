@@ -12,8 +12,8 @@ use highwater_core::invariant::transactions::Fate;
 use highwater_io_sim::clock;
 
 use super::{Row, Rows};
-use crate::draw;
 use crate::events::{self, Kind};
+use crate::library::draw;
 use crate::plan::{Feature, Features};
 
 /// All that a reader got of a range of offsets.

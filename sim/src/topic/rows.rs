@@ -8,7 +8,7 @@ use highwater_core::records::build::{self, Producer};
 use highwater_core::records::{self, Batch, Compression, HEADER_LEN, TRANSACTIONAL};
 use highwater_io_sim::clock;
 
-use crate::draw;
+use crate::library::draw;
 
 /// The header with a record's earliest delivery time in a share group.
 pub(crate) const TIME_HEADER: &str = "at";

@@ -16,9 +16,10 @@ use highwater_io_sim::clock;
 
 use super::Signal;
 use crate::client::Client;
-use crate::cluster::ClusterBuilder;
+use crate::library::cluster::ClusterBuilder;
+use crate::library::draw;
 use crate::plan::{Feature, Features};
-use crate::{draw, events, rest};
+use crate::{events, rest};
 
 const LOGIN: &str =
     "org.apache.kafka.common.security.plain.PlainLoginModule required password=secret";

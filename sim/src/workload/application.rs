@@ -11,12 +11,12 @@ use highwater_io_sim::clock;
 use madsim::runtime::NodeHandle;
 
 use super::Signal;
-use crate::cluster::TopicReader;
-use crate::delivery::{Delivery, Guarantee};
 use crate::events::{self, Kind};
+use crate::library::cluster::TopicReader;
+use crate::library::delivery::{Delivery, Guarantee};
+use crate::library::{draw, timeline};
 use crate::plan::Feature;
 use crate::world::World;
-use crate::{draw, timeline};
 
 const INPUT: &str = "application-input";
 const OUTPUT: &str = "application-output";

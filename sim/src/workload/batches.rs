@@ -7,7 +7,7 @@ use highwater_core::invariant::history::Value;
 use highwater_core::records::build::{self, NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
 
-use crate::draw;
+use crate::library::draw;
 
 /// Records, and where they were read.
 pub(crate) type Found = Vec<(Offset, Value)>;

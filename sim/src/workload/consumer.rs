@@ -18,8 +18,9 @@ use session::Session;
 
 use super::{Signal, quotas};
 use crate::client::Client;
+use crate::events;
+use crate::library::draw;
 use crate::plan::{Feature, rack};
-use crate::{draw, events};
 
 /// The first versions of Fetch with sessions, leader epochs, racks and topic ids.
 const FETCH_SESSIONS: i16 = 7;

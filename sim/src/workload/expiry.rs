@@ -17,8 +17,8 @@ use super::{Signal, batches};
 use crate::client::Client;
 use crate::client::groups::Membership;
 use crate::client::transactions::Transactional;
-use crate::draw;
 use crate::events::{self, Kind};
+use crate::library::draw;
 
 /// The name of the topic, the group and the transactional id.
 const NAME: Str = Str::from_static("expiring");

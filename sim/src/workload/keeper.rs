@@ -7,7 +7,7 @@ use highwater_io_sim::clock;
 
 use super::Signal;
 use crate::client::Client;
-use crate::draw;
+use crate::library::draw;
 
 /// Groups that are looked at in the end.
 const KEPT: usize = 20;

@@ -22,7 +22,7 @@ use auditor::Reader;
 use super::{Signal, batches};
 use crate::client::Client;
 use crate::client::transactions::Transactional;
-use crate::draw;
+use crate::library::draw;
 use crate::plan::Plan;
 
 /// Partitions of its topic.

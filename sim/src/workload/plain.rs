@@ -18,10 +18,11 @@ use highwater_io_sim::clock;
 use super::Signal;
 use super::producer::RETRIABLE;
 use crate::client::{Client, Leader};
+use crate::events;
+use crate::library::draw;
 use crate::plan::{Feature, Plan};
 use crate::topic::Row;
 use crate::world::TOPIC;
-use crate::{draw, events};
 
 /// Names that one producer may take.
 const NAMES: u64 = 1_000_000;

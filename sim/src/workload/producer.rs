@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 use super::lane::Lane;
 use super::{Signal, batches, quotas};
 use crate::client::Client;
-use crate::draw;
+use crate::library::draw;
 use crate::plan::Plan;
 use crate::topic::Row;
 use crate::world::TOPIC;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use highwater_io_sim::{clock, net};
 
-use crate::draw;
+use crate::library::draw;
 use crate::world::World;
 
 /// Begins one request after the other at any of these nodes, for as long as there are faults.

@@ -4,8 +4,9 @@ use highwater_core::wire::generated::AlterClientQuotasRequest;
 use highwater_core::wire::generated::alter_client_quotas_request::{EntityData, EntryData, OpData};
 
 use crate::client::Client;
+use crate::events;
+use crate::library::draw;
 use crate::plan::Feature;
-use crate::{draw, events};
 
 pub(super) fn on_response(throttle_time_ms: i32) {
     if throttle_time_ms > 0 {

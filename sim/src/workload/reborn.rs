@@ -17,7 +17,7 @@ use highwater_io_sim::clock;
 use super::producer::RETRIABLE;
 use super::{Signal, batches};
 use crate::client::Client;
-use crate::draw;
+use crate::library::draw;
 use crate::plan::Plan;
 
 /// The start of these topics' names.

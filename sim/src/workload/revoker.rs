@@ -9,8 +9,8 @@ use madsim::task::NodeId;
 use super::{Signal, access};
 use crate::audit::Right;
 use crate::client::Client;
-use crate::draw;
 use crate::events::{self, Kind};
+use crate::library::draw;
 
 /// A client's machine, and a right that the client needs.
 #[derive(Clone, Debug)]

@@ -5,9 +5,10 @@ use highwater_io_sim::clock;
 
 use super::Signal;
 use crate::client::Client;
+use crate::library::draw;
 use crate::plan::{Feature, Plan};
 use crate::world::TOPIC;
-use crate::{draw, events, rest};
+use crate::{events, rest};
 
 /// What is set, of the topic that everybody writes to, and the least that it is set to: nothing comes of it.
 const CONFIG: Str = Str::from_static("retention.bytes");

@@ -8,10 +8,11 @@ use highwater_core::Node;
 use highwater_core::wire::Uuid;
 use highwater_io_sim::store::{self, StoreKnobs};
 
-use crate::cluster::Machine;
+use crate::inside;
+use crate::library::cluster::Machine;
+use crate::library::draw;
 use crate::rest::comes_about_after_backlog;
 use crate::world::World;
-use crate::{draw, inside};
 
 /// A segment is deleted locally as soon as it may be.
 pub(crate) const CONFIGS: [(&str, &str); 2] = [

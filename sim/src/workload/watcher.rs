@@ -4,7 +4,7 @@ use highwater_io_sim::clock;
 
 use super::Signal;
 use crate::client::Client;
-use crate::draw;
+use crate::library::draw;
 
 /// Asks until told to finish. That ends do not go back is judged from what it was told.
 pub(crate) async fn run(mut client: Client, finish: Signal) {

@@ -17,8 +17,8 @@ use highwater_core::{Node, Offset, recovery};
 use highwater_io_sim::{fault, store};
 
 use super::operator::{MARKER, Sentinel};
-use crate::cluster::{DATA, Machine};
 use crate::inside;
+use crate::library::cluster::{DATA, Machine};
 
 /// Each record with its topic's id, and with the node that had it.
 #[derive(Debug)]

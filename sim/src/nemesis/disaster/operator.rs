@@ -9,8 +9,8 @@ use highwater_core::wire::generated::ElectLeadersRequest;
 use highwater_io_sim::clock;
 use madsim::runtime::NodeHandle;
 
-use crate::cluster::lock;
-use crate::draw;
+use crate::library::cluster::lock;
+use crate::library::draw;
 use crate::plan::{Feature, Plan};
 use crate::workload::access;
 

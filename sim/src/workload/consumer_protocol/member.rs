@@ -12,7 +12,7 @@ use highwater_core::wire::generated::{
 use highwater_io_sim::clock;
 
 use super::Process;
-use crate::draw;
+use crate::library::draw;
 
 struct Member<'a> {
     process: Process<'a>,

@@ -23,7 +23,7 @@ use super::Signal;
 use super::groups::{Book, Holder, reached};
 use crate::client::Client;
 use crate::client::groups::Membership;
-use crate::draw;
+use crate::library::draw;
 
 const BACKOFF: Duration = Duration::from_millis(100);
 

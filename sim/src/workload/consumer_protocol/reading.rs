@@ -8,9 +8,10 @@ use highwater_io_sim::clock;
 use super::Process;
 use crate::client::Client;
 use crate::client::groups::Membership;
+use crate::events;
+use crate::library::draw;
 use crate::plan::Feature;
 use crate::workload::consumer::Consumer;
-use crate::{draw, events};
 
 pub(super) struct Reading {
     consumer: Consumer,

@@ -15,8 +15,8 @@ use highwater_core::wire::generated::{
 };
 
 use super::Process;
-use crate::draw;
 use crate::exclusions::Exclusion;
+use crate::library::draw;
 use crate::plan::Feature;
 use crate::topic::Topic;
 

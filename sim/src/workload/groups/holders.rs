@@ -12,7 +12,7 @@ use highwater_io_sim::clock;
 
 use crate::client::Client;
 use crate::client::groups::Membership;
-use crate::cluster::lock;
+use crate::library::cluster::lock;
 
 /// A request without a response may take effect for this long. No fault delays one for longer.
 const MAX_DELAY: Duration = Duration::from_secs(60);

@@ -14,10 +14,11 @@ use super::assign;
 use super::book::Book;
 use super::holders::Holder;
 use crate::client::groups::{Membership, Told};
+use crate::events;
+use crate::library::draw;
 use crate::plan::{Feature, GroupPlan};
 use crate::workload::Signal;
 use crate::workload::consumer::{Consumed, Consumer};
-use crate::{draw, events};
 
 /// Answers "not the coordinator" in a row after which somebody looks at the node.
 const LOST_PATIENCE: u32 = 20;

@@ -18,7 +18,7 @@ use member::{Member, Seat};
 use super::Signal;
 use super::consumer::Consumer;
 use crate::client::Client;
-use crate::draw;
+use crate::library::draw;
 use crate::plan::GroupPlan;
 
 /// When a group's members do what.

@@ -11,7 +11,7 @@ use highwater_io_sim::clock;
 
 use super::{PARTITIONS, Shared};
 use crate::client::Client;
-use crate::draw;
+use crate::library::draw;
 use crate::plan::{Feature, Plan};
 use crate::workload::{Signal, batches};
 

@@ -15,8 +15,8 @@ use highwater_core::wire::generated::delete_records_request::{
 use highwater_io_sim::clock;
 
 use super::{COPY, GROUP, INPUT, OUTPUT, SOURCE, STATE, persist};
+use crate::library::{draw, timeline};
 use crate::world::World;
-use crate::{draw, timeline};
 
 const PROCESSOR: &str = "mirror-processor";
 const STATE_WRITER: &str = "mirror-state-writer";

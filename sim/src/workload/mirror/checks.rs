@@ -15,7 +15,7 @@ use highwater_io_sim::clock;
 
 use super::application::{Application, History};
 use super::{COPY, GROUP, INPUT, OUTPUT, SOURCE, STATE, TOPICS, persist};
-use crate::draw;
+use crate::library::draw;
 use crate::world::World;
 
 pub(super) struct Checker {

@@ -12,7 +12,7 @@ use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_io_sim::clock;
 
 use super::{BACKOFF, options, persist};
-use crate::draw;
+use crate::library::draw;
 use crate::workload::Signal;
 use crate::workload::application::create_topic;
 use crate::world::World;

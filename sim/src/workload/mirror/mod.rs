@@ -18,9 +18,10 @@ use madsim::task::JoinHandle;
 
 use super::Signal;
 use super::application::create_topic;
+use crate::events;
+use crate::library::{draw, timeline};
 use crate::plan::Feature;
 use crate::world::World;
-use crate::{draw, events, timeline};
 use application::Application;
 use checks::Checker;
 
@@ -45,9 +46,9 @@ macro_rules! persist {
                 Box::pin(async { Ok($attempt) }).await;
             match result {
                 Ok(value) => break value,
-                Err(error) => {
-                    $crate::timeline::note(format_args!("the mirror workload retries: {error}"))
-                }
+                Err(error) => $crate::library::timeline::note(format_args!(
+                    "the mirror workload retries: {error}"
+                )),
             }
             highwater_io_sim::clock::sleep($crate::workload::mirror::BACKOFF).await;
         }

@@ -15,8 +15,8 @@ use highwater_io_sim::clock;
 
 use super::SharePlan;
 use crate::client::Client;
-use crate::cluster::lock;
 use crate::events;
+use crate::library::cluster::lock;
 use crate::topic::Row;
 use crate::world::World;
 

@@ -15,9 +15,10 @@ use super::history::Delivery;
 use super::session::{Ack, Acks, Session};
 use super::{GROUP, Shared, stored};
 use crate::client::{Client, Described};
+use crate::events;
+use crate::library::draw;
 use crate::plan::Feature;
 use crate::topic::Scan;
-use crate::{draw, events};
 
 struct Member<'a> {
     shared: &'a Shared,

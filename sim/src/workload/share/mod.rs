@@ -23,8 +23,8 @@ pub(crate) use member::run_slot;
 
 use super::{Signal, batches};
 use crate::client::Client;
-use crate::draw;
 use crate::events::{self, Kind};
+use crate::library::draw;
 use crate::topic::{Row, TIME_HEADER};
 
 pub(crate) const GROUP: Str = Str::from_static("share");

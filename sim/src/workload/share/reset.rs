@@ -11,8 +11,8 @@ use highwater_io_sim::clock;
 
 use super::{GROUP, Shared};
 use crate::client::Client;
-use crate::draw;
 use crate::events::{self, Kind};
+use crate::library::draw;
 
 /// How long the administrator waits for the sessions of dead members to expire.
 const PATIENCE: Duration = Duration::from_secs(5);

@@ -15,7 +15,7 @@ use highwater_core::wire::{Str, Uuid};
 
 use super::GROUP;
 use super::history::Delivery;
-use crate::draw;
+use crate::library::draw;
 
 const CLOSE: i32 = -1;
 

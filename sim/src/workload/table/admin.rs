@@ -5,10 +5,10 @@ use highwater_io_sim::clock;
 
 use super::find_leader;
 use crate::client::Client;
-use crate::draw;
 use crate::events::{self, Kind};
 use crate::exclusions::Exclusion;
 use crate::inside::deletions;
+use crate::library::draw;
 use crate::plan::Feature;
 use crate::topic::Topic;
 use crate::workload::application;

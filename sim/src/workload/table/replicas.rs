@@ -12,7 +12,7 @@ use highwater_core::records::Marker;
 use highwater_core::replica::Partition;
 use madsim::runtime::Handle;
 
-use crate::cluster::{DATA, Machine};
+use crate::library::cluster::{DATA, Machine};
 use crate::topic::{Row, Rows, Scan, Topic};
 use crate::workload::batches;
 use crate::world::World;

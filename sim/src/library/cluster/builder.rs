@@ -10,7 +10,7 @@ use madsim::net::NetSim;
 
 use super::machine::{Machine, SharedState, Status};
 use super::{CLIENT_PORT, CONTROLLER_PORT, Cluster, DATA, bridge, lock};
-use crate::timeline::{self, Span};
+use crate::library::timeline::{self, Span};
 
 const MAX_NODES: usize = 200;
 

@@ -10,8 +10,8 @@ use highwater_io_sim::clock;
 use highwater_testkit::delivery::Entry;
 use highwater_testkit::{PointKind, Side};
 
-use crate::cluster::{lock, observer};
-use crate::{draw, timeline};
+use crate::library::cluster::{lock, observer};
+use crate::library::{draw, timeline};
 
 /// How long a call waits before it fails, if its process is partitioned.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

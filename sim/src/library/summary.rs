@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::cluster::{Cluster, lock};
-use crate::timeline::printable;
+use crate::library::cluster::{Cluster, lock};
+use crate::library::timeline::printable;
 
 #[derive(Default, Debug)]
 pub(crate) struct Summary {

@@ -88,7 +88,7 @@ impl<S: DeserializeOwned> Script<S> {
             format!(
                 "cannot replay {}: {}",
                 path.display(),
-                crate::timeline::printable(&why)
+                crate::library::timeline::printable(&why)
             )
         })
     }

@@ -21,9 +21,9 @@ use madsim::task::NodeId;
 
 pub(crate) use log::dispatch;
 
-use crate::replay::Failure;
-use crate::replay::isolate::Recording;
-use crate::trace::Trace;
+use crate::library::replay::Failure;
+use crate::library::replay::isolate::Recording;
+use crate::library::trace::Trace;
 
 pub(crate) type Timeline = highwater_testkit::timeline::Timeline<NodeId>;
 pub(crate) type Span = highwater_testkit::timeline::Span<NodeId>;

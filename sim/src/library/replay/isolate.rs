@@ -15,8 +15,8 @@ use highwater_io_sim::fault;
 use madsim::runtime::Runtime;
 
 use super::{Failure, Script};
-use crate::timeline::{self, Timeline};
-use crate::trace::Trace;
+use crate::library::timeline::{self, Timeline};
+use crate::library::trace::Trace;
 
 /// The property of a run that panicked.
 pub(super) const PANIC: &str = "panic";

@@ -9,8 +9,8 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::{Context, SubscriberExt};
 
 use super::{Kind, push};
-use crate::replay::isolate::Recording;
-use crate::trace::Trace;
+use crate::library::replay::isolate::Recording;
+use crate::library::trace::Trace;
 
 /// Returns the subscriber for a simulation's thread, or `None` to leave the process's own subscriber in effect.
 pub(crate) fn dispatch(recording: &Recording) -> Option<Dispatch> {

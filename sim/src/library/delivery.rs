@@ -9,10 +9,10 @@ use highwater_client::ConsumerRecord;
 use highwater_io_sim::clock;
 use highwater_testkit::delivery::{Checker, Entry, Kind, Violation};
 
-use crate::cluster::{Cluster, TopicReader, lock};
-use crate::effects::Effects;
-use crate::replay::Failure;
-use crate::timeline;
+use crate::library::cluster::{Cluster, TopicReader, lock};
+use crate::library::effects::Effects;
+use crate::library::replay::Failure;
+use crate::library::timeline;
 
 /// How often the topics are read while the application catches up.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);

@@ -15,7 +15,7 @@ use madsim::task::NodeId;
 use tokio::sync::oneshot;
 
 use super::{CLIENT_PORT, Shared, lock};
-use crate::timeline;
+use crate::library::timeline;
 
 thread_local! {
     /// The hooks of the I/O crate are plain functions, and find the cluster here.

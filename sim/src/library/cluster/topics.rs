@@ -11,7 +11,7 @@ use highwater_core::{ErrorCode, Offset};
 use highwater_io_sim::clock;
 
 use super::Cluster;
-use crate::timeline;
+use crate::library::timeline;
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 

@@ -9,8 +9,8 @@ use highwater_core::records::Compression;
 use highwater_io_sim::clock;
 
 use super::{Cluster, lock};
-use crate::replay::Failure;
-use crate::timeline;
+use crate::library::replay::Failure;
+use crate::library::timeline;
 
 /// With aimed faults, one in this many records is first written in a transaction that is aborted.
 const ABORT_INTERVAL: usize = 20;

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::isolate::{Outcome, Recording, STUCK};
 use super::shrink::shrink;
 use super::{Failure, Script};
-use crate::timeline::printable;
+use crate::library::timeline::printable;
 
 /// The report lists at most this many faults. The timeline has all.
 const LISTED_FAULTS: usize = 20;

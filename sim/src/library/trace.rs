@@ -14,7 +14,7 @@ use tracing_subscriber::fmt::time::FormatTime;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::{EnvFilter, Layer};
 
-use crate::cluster::lock;
+use crate::library::cluster::lock;
 
 /// The file of a trace, until the run ends.
 #[derive(Clone, Debug)]

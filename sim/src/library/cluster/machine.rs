@@ -1,5 +1,6 @@
 //! A simulated machine that runs one process: a broker, or a process of the application.
 
+use std::cell::Cell;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -13,7 +14,7 @@ use madsim::task::NodeId;
 
 use super::process::Process;
 use super::{CLIENT_PORT, DATA, lock};
-use crate::timeline::{self, Role, Span};
+use crate::library::timeline::{self, Role, Span};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Status {
@@ -47,6 +48,11 @@ pub(crate) struct Machine {
     pub(super) state: SharedState,
     /// Set if the machine runs the application. `id` is then only its first node, which names its lane.
     pub(super) process: Option<Arc<Process>>,
+}
+
+thread_local! {
+    /// Called just before a broker on this thread starts again.
+    pub(crate) static ON_RESTART: Cell<fn(NodeId)> = Cell::new(|_| {});
 }
 
 /// Creates a machine without a process, for clients that are never killed.
@@ -190,8 +196,7 @@ impl Machine {
         if let Some(process) = &self.process {
             return process.restart(self.id, self.ip);
         }
-        #[cfg(feature = "workloads")]
-        crate::events::on_restart(self.id);
+        ON_RESTART.get()(self.id);
         fault::restart(self.id);
     }
 

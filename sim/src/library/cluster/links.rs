@@ -8,7 +8,7 @@ use highwater_io_sim::clock;
 use madsim::net::NetSim;
 use madsim::task::NodeId;
 
-use crate::timeline::{self, Span};
+use crate::library::timeline::{self, Span};
 
 /// A connection retransmits over a cut link with a backoff that doubles up to this, in madsim as in TCP.
 const MAX_BACKOFF: Duration = Duration::from_secs(10);
@@ -85,7 +85,7 @@ mod tests {
     use madsim::net::Endpoint;
 
     use super::*;
-    use crate::cluster::machine::client_machine;
+    use crate::library::cluster::machine::client_machine;
 
     #[test]
     fn only_a_long_cut_between_nodes_resets_their_connections() {

@@ -9,13 +9,15 @@ use highwater::Settings;
 use highwater_io_sim::clock;
 use highwater_io_sim::entropy::Stream;
 
-use crate::cluster::{Cluster, ClusterBuilder, lock};
-use crate::random::{self, Fault, Step};
-use crate::replay::isolate::{self, Outcome, Recording, catch_panic, number_from_environment};
-use crate::replay::parallel::find_first;
-use crate::replay::{Failure, Investigation, Report, Script, output_directory};
-use crate::summary::Summary;
-use crate::timeline;
+use crate::library::cluster::{Cluster, ClusterBuilder, lock};
+use crate::library::random::{self, Fault, Step};
+use crate::library::replay::isolate::{
+    self, Outcome, Recording, catch_panic, number_from_environment,
+};
+use crate::library::replay::parallel::find_first;
+use crate::library::replay::{Failure, Investigation, Report, Script, output_directory};
+use crate::library::summary::Summary;
+use crate::library::timeline;
 
 /// The index of the fault list among a seed's streams.
 const FAULT_STREAM: u64 = 1 << 62;

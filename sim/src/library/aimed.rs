@@ -7,8 +7,8 @@ use highwater_io_sim::{clock, entropy, fault};
 use highwater_testkit::{Aim, Episode, Leave, Operation, Schedule, Timing};
 use tokio::sync::oneshot;
 
-use crate::cluster::{Cluster, Machine, Status, lock};
-use crate::{draw, timeline};
+use crate::library::cluster::{Cluster, Machine, Status, lock};
+use crate::library::{draw, timeline};
 
 /// How long a fault waits for its step.
 const STEP_WAIT: Duration = Duration::from_secs(1);

@@ -31,12 +31,14 @@ pub(crate) use builder::copy_controller_address;
 pub(crate) use links::restore_link;
 #[cfg(feature = "workloads")]
 pub(crate) use links::{reset_timed_out, retransmitted_by};
+#[cfg(feature = "workloads")]
+pub(crate) use machine::ON_RESTART;
 pub(crate) use machine::{Machine, Status, client_machine};
 use observer::Observer;
 pub(crate) use topics::TopicReader;
 
-use crate::replay::Failure;
-use crate::timeline;
+use crate::library::replay::Failure;
+use crate::library::timeline;
 
 const CLIENT_PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;

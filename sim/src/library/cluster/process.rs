@@ -12,8 +12,8 @@ use madsim::task::NodeId;
 
 use super::machine::{Machine, SharedState, Status};
 use super::{Cluster, Shared, lock};
-use crate::replay::isolate::catch_panic;
-use crate::timeline::{self, Span};
+use crate::library::replay::isolate::catch_panic;
+use crate::library::timeline::{self, Span};
 
 const MAX_PROCESSES: usize = 1_000;
 
@@ -204,7 +204,7 @@ impl Cluster {
             let (incarnation, cluster) = (lock(state).incarnation, self.clone());
             self.shared.test_machine.spawn(async move {
                 if lock(&cluster.shared.observer).is_aiming {
-                    crate::aimed::expire_dead(&cluster, index).await;
+                    crate::library::aimed::expire_dead(&cluster, index).await;
                 }
                 clock::sleep(RESTART_DELAY).await;
                 if lock(&process.state).incarnation == incarnation

@@ -9,8 +9,8 @@ use highwater_io_sim::{clock, fault};
 use madsim::task::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{Cluster, Machine, lock, set_full};
-use crate::{aimed, draw, timeline};
+use crate::library::cluster::{Cluster, Machine, lock, set_full};
+use crate::library::{aimed, draw, timeline};
 
 /// A kind of fault for [`Simulation::random_faults`](crate::Simulation::random_faults). Each is undone after a random time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
