@@ -138,9 +138,16 @@ async fn describe(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     // To clients Kafka names any broker in the controller's place; the quorum knows better.
     let named = brokers.controller.filter(|_| fault.is_none());
     let features = features(client).await?;
-    let upgrade = crate::ops::upgrade::check(client, &brokers.live, &features).await;
+    let upgrade = crate::ops::upgrade::check(client, &brokers, &quorum, &features).await;
     let controller = quorum.leader.or(named);
-    show(out, &brokers, controller, &quorum, &features, &upgrade)?;
+    show(
+        out,
+        &brokers,
+        controller,
+        &quorum,
+        &features,
+        upgrade.as_ref(),
+    )?;
     out.flush()?;
     fault.map_or(Ok(()), Err)
 }
@@ -151,7 +158,7 @@ fn show(
     controller: Option<i32>,
     quorum: &Quorum,
     features: &[Feature],
-    upgrade: &Upgrade,
+    upgrade: Option<&Upgrade>,
 ) -> Result<(), Failure> {
     let (voters, observers) = (
         quorum::rows("voter", &quorum.progress(&quorum.voters)),
@@ -166,7 +173,7 @@ fn show(
             "quorum": voters,
             "observers": observers,
             "features": features,
-            "is_upgrade_unfinished": upgrade.is_unfinished(),
+            "is_upgrade_unfinished": upgrade.and_then(Upgrade::is_unfinished),
         }));
     }
     out.text(&format!(
@@ -201,9 +208,9 @@ fn show(
             out.rows(columns, rows)?;
         }
     }
-    if let Some(step) = upgrade::next_step(upgrade) {
+    if let Some(notice) = upgrade.and_then(upgrade::notice) {
         out.line("")?;
-        out.text(&format!("the upgrade is unfinished: {step}"))?;
+        out.text(&notice)?;
     }
     Ok(())
 }

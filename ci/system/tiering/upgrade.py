@@ -63,8 +63,9 @@ class Operator:
         command = nodes.command(self.binary, self.cluster.address, "cluster", "health")
         eventually("the cluster is healthy", lambda: sh(command, check=False, quiet=True).returncode == 0, 120, 0.5)
 
-    def is_upgrade_unfinished(self) -> bool:
-        return bool(nodes.cli(self.binary, self.cluster.address, "cluster", "describe").get("is_upgrade_unfinished"))
+    def is_upgrade_unfinished(self) -> object:
+        """Returns None if the command cannot tell."""
+        return nodes.cli(self.binary, self.cluster.address, "cluster", "describe")["is_upgrade_unfinished"]
 
     def restart(self, node: Member, program: pathlib.Path, is_crash: bool = False) -> None:
         say(f"restarting node {node.number} with {program}")
@@ -132,7 +133,7 @@ def upgrade(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Pat
                     operator.restart(node, binary)
             # This succeeds also if there is no level to raise.
             nodes.cli(binary, cluster.address, "cluster", "upgrade")
-            eventually("the upgrade is finished", lambda: not operator.is_upgrade_unfinished(), 60, 0.5)
+            eventually("the upgrade is finished", lambda: operator.is_upgrade_unfinished() is False, 60, 0.5)
             # Only the upgrade from 0.2.0 gives an id to a store that already has objects.
             eventually("the store has an id", lambda: list(store.glob("*/markers/store.*")))
             operator.await_uploads()

@@ -10,17 +10,22 @@ use serde_json::json;
 use crate::ops::upgrade::Upgrade;
 use crate::out::{Failure, Out};
 
-/// Returns what the operator has to do, if an upgrade is unfinished.
-pub(super) fn next_step(upgrade: &Upgrade) -> Option<String> {
-    match upgrade {
-        Upgrade::Rolling => Some(
-            "the brokers run different releases. Upgrade the remaining nodes, and then run `highwater cluster upgrade`".to_owned(),
+/// Returns the line of `highwater cluster` about an upgrade that may be unfinished.
+pub(super) fn notice(upgrade: &Upgrade) -> Option<String> {
+    let next_step = "Once all nodes run the new release, run `highwater cluster upgrade`";
+    Some(match upgrade {
+        Upgrade::Finished => return None,
+        Upgrade::Rolling => {
+            format!("the upgrade is unfinished: the brokers run different releases. {next_step}")
+        }
+        Upgrade::LevelNotRaised { level, supported } => format!(
+            "the upgrade is unfinished: {METADATA_VERSION} is {level}, and the brokers support {supported}. {next_step}"
         ),
-        Upgrade::LevelNotRaised { level, supported } => Some(format!(
-            "{METADATA_VERSION} is {level}, and the brokers support {supported}. Once all nodes run the new release, run `highwater cluster upgrade`"
-        )),
-        Upgrade::Finished | Upgrade::Unknown => None,
-    }
+        Upgrade::Unknown(nodes) => format!(
+            "the release of these nodes is not known: {}. Only live brokers report it, to a user with DescribeConfigs on the cluster",
+            Vec::from_iter(nodes.iter().map(i32::to_string)).join(", ")
+        ),
+    })
 }
 
 pub(super) async fn run(client: &mut Client, out: &mut Out) -> Result<(), Failure> {

@@ -7,56 +7,70 @@ use highwater_client::{Client, Whom};
 use highwater_core::metadata::METADATA_VERSION;
 use highwater_io_real::clock;
 
-use super::brokers::{Broker, Feature, api_versions_request, version};
+use super::brokers::{Brokers, Feature, api_versions_request, version};
+use super::quorum::Quorum;
 
-/// For all brokers together. A broker that hangs must not hide the description of the cluster.
-const TIMEOUT: Duration = Duration::from_secs(3);
+/// For each broker. One that hangs must not hide the description of the cluster.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// After this many timeouts the other brokers are not asked, because this client may reach none of them.
+const MAX_TIMEOUTS: usize = 2;
 
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) enum Upgrade {
     Finished,
-    /// The live brokers run different releases.
+    /// The brokers run different releases.
     Rolling,
     /// The brokers support a higher level of the metadata than the cluster uses.
     LevelNotRaised {
         level: i16,
         supported: i16,
     },
-    /// The release of a live broker is not known, or the cluster is not Highwater.
-    Unknown,
+    /// Nothing shows an unfinished upgrade, but the releases of these nodes are not known.
+    Unknown(Vec<i32>),
 }
 
 impl Upgrade {
     pub(crate) fn is_unfinished(&self) -> Option<bool> {
-        (*self != Self::Unknown).then_some(*self != Self::Finished)
+        (!matches!(self, Self::Unknown(_))).then_some(*self != Self::Finished)
     }
 }
 
 /// What one broker says about its release.
 struct Release {
+    broker: i32,
     max_level: i16,
     /// Missing before 0.4.0, and for a user without DescribeConfigs on the cluster.
     version: Option<String>,
 }
 
-/// Compares the releases of the live brokers with each other, and with the cluster's level.
-pub(crate) async fn check(client: &mut Client, live: &[Broker], features: &[Feature]) -> Upgrade {
-    let Some(feature) = features.iter().find(|it| it.name == METADATA_VERSION) else {
-        return Upgrade::Unknown;
-    };
-    let mut releases = Vec::new();
-    let ask_all = async {
-        for broker in live {
-            releases.extend(release(client, broker.id).await);
+/// Compares the brokers' releases with each other, and with the cluster's level. Returns `None` if the cluster is not Highwater.
+pub(crate) async fn check(
+    client: &mut Client,
+    brokers: &Brokers,
+    quorum: &Quorum,
+    features: &[Feature],
+) -> Option<Upgrade> {
+    let feature = features.iter().find(|it| it.name == METADATA_VERSION)?;
+    let (mut releases, mut timeouts) = (Vec::new(), 0);
+    for broker in &brokers.live {
+        tokio::select! {
+            biased;
+            release = release(client, broker.id) => releases.extend(release),
+            () = clock::sleep(TIMEOUT) => timeouts += 1,
         }
-    };
-    // After a timeout, the responses so far can still show an unfinished upgrade.
-    tokio::select! {
-        biased;
-        () = ask_all => {}
-        () = clock::sleep(TIMEOUT) => {}
+        if timeouts == MAX_TIMEOUTS {
+            break;
+        }
     }
-    compare(feature.level, &releases, live.len())
+    // A client cannot ask a controller that is not a broker.
+    let voters = quorum.voters.iter().map(|voter| voter.replica_id);
+    let brokers = brokers.live.iter().chain(&brokers.dead).map(|it| it.id);
+    Some(compare(
+        feature.level,
+        &releases,
+        brokers.chain(voters).collect(),
+    ))
 }
 
 async fn release(client: &mut Client, broker: i32) -> Option<Release> {
@@ -64,6 +78,7 @@ async fn release(client: &mut Client, broker: i32) -> Option<Release> {
     let response = client.once(Whom::Broker(broker), &request).await.ok()?;
     let mut supported = response.supported_features.iter();
     Some(Release {
+        broker,
         max_level: supported
             .find(|it| it.name == METADATA_VERSION)?
             .max_version,
@@ -71,15 +86,17 @@ async fn release(client: &mut Client, broker: i32) -> Option<Release> {
     })
 }
 
-fn compare(level: i16, releases: &[Release], brokers: usize) -> Upgrade {
+fn compare(level: i16, releases: &[Release], mut nodes: BTreeSet<i32>) -> Upgrade {
     let levels = BTreeSet::from_iter(releases.iter().map(|it| it.max_level));
     let versions = BTreeSet::from_iter(releases.iter().filter_map(|it| it.version.as_ref()));
-    let known = releases.iter().filter(|it| it.version.is_some()).count();
+    for known in releases.iter().filter(|it| it.version.is_some()) {
+        nodes.remove(&known.broker);
+    }
     match levels.first() {
         _ if levels.len() > 1 || versions.len() > 1 => Upgrade::Rolling,
         Some(&supported) if supported > level => Upgrade::LevelNotRaised { level, supported },
-        Some(_) if known == brokers => Upgrade::Finished,
-        _ => Upgrade::Unknown,
+        Some(_) if nodes.is_empty() => Upgrade::Finished,
+        _ => Upgrade::Unknown(Vec::from_iter(nodes)),
     }
 }
 
@@ -87,16 +104,21 @@ fn compare(level: i16, releases: &[Release], brokers: usize) -> Upgrade {
 mod tests {
     use super::*;
 
-    fn of(level: i16, responses: &[(i16, Option<&str>)], brokers: usize) -> Upgrade {
-        let releases = responses.iter().map(|&(max_level, version)| Release {
-            max_level,
-            version: version.map(str::to_owned),
-        });
-        compare(level, &Vec::from_iter(releases), brokers)
+    /// The first of `nodes` nodes give the responses.
+    fn of(level: i16, responses: &[(i16, Option<&str>)], nodes: i32) -> Upgrade {
+        let releases = responses
+            .iter()
+            .zip(1..)
+            .map(|(&(max_level, version), broker)| Release {
+                broker,
+                max_level,
+                version: version.map(str::to_owned),
+            });
+        compare(level, &Vec::from_iter(releases), (1..=nodes).collect())
     }
 
     #[test]
-    fn an_upgrade_is_finished_only_if_every_broker_shows_it() {
+    fn an_upgrade_is_finished_only_if_every_node_shows_it() {
         let (older, old, new) = ((3, None), (4, Some("0.4.0")), (4, Some("0.5.0")));
         assert_eq!(of(4, &[new, new], 2), Upgrade::Finished);
         assert_eq!(of(3, &[older, new], 2), Upgrade::Rolling);
@@ -106,8 +128,7 @@ mod tests {
             of(3, &[new, new], 2),
             Upgrade::LevelNotRaised { level, supported }
         );
-        assert_eq!(of(4, &[new], 2), Upgrade::Unknown);
-        assert_eq!(of(4, &[(4, None), (4, None)], 2), Upgrade::Unknown);
-        assert_eq!(of(4, &[], 0), Upgrade::Unknown);
+        assert_eq!(of(4, &[new], 3), Upgrade::Unknown(vec![2, 3]));
+        assert_eq!(of(4, &[new, (4, None)], 2), Upgrade::Unknown(vec![2]));
     }
 }

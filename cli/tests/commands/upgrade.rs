@@ -314,6 +314,17 @@ fn format_3_opens() {
 }
 
 #[test]
+fn cluster_reports_an_upgrade_until_the_level_is_raised() {
+    let node = Node::start(&copy_fixture("format-3", "unfinished"));
+    assert_eq!(node.json("cluster")["is_upgrade_unfinished"], true);
+    let text = node.run("cluster");
+    assert!(text.contains("run `highwater cluster upgrade`"), "{text}");
+    node.run("cluster upgrade");
+    assert_eq!(node.json("cluster")["is_upgrade_unfinished"], false);
+    assert!(!node.run("cluster").contains("upgrade"));
+}
+
+#[test]
 fn format_4_opens() {
     check_fixture("format-4");
 }
