@@ -16,7 +16,7 @@ STATES: list[State] = ["current", "failed", "sources changed", "never run"]
 class Row:
     # The arguments of `ci/lane`.
     step: str
-    # The hash of all sources when the step started.
+    # The hash of all sources when the step started, or `mixed` if they changed before its end.
     inputs: str
     # For `devtools`, the hash of only the files that it reads. Otherwise `-`.
     own_inputs: str

@@ -86,10 +86,13 @@ def run(step: Step, in_background: bool = False) -> Result:
 
 
 def run_and_record(step: Step) -> Result:
-    """Runs a step, and records it in the ledger with the sources as they were at its start."""
+    """Runs a step, and records it in the ledger with the sources on which it ran."""
     inputs, commit, date = sources.fingerprint(ROOT), sources.commit(ROOT), time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     own_inputs = sources.devtools_fingerprint(ROOT) if step == DEVTOOLS else None
     result = run(step)
+    if sources.fingerprint(ROOT) != inputs:
+        print("--- the sources changed during the step, so its row is current for none", flush=True)
+        inputs, own_inputs = "mixed", None
     verdict = "pass" if result.passed else "fail"
     ledger.record(ROOT, ledger.Row(" ".join(step), inputs, own_inputs or "-", commit, date, verdict, round(result.cpu_seconds)))
     return result
@@ -178,6 +181,8 @@ def choose(known: dict[str, Callable[[], list[Step]]], names: list[str], only: l
     chosen: dict[str, list[Step]] = {}
     for part, step in [(part, step) for part, step in steps if not only or " ".join(step) in only][number - 1::count]:
         chosen.setdefault(part, []).append(step)
+    if not chosen:
+        raise Failed(f"shard {number}/{count} has no step")
     return chosen
 
 

@@ -78,6 +78,12 @@ class Resume(Repository):
     def test_shards_divide_the_steps_before_passed_ones_are_skipped(self) -> None:
         self.assertEqual(self.models("--resume", "--shard", "1/2"), (0, "ac"))
         self.assertEqual(self.models("--resume", "--shard", "2/2"), (0, "b"))
+        self.assertEqual(self.models("--status", "--shard", "4/4"), (1, ""))
+
+    def test_a_pass_does_not_count_for_sources_that_were_changed_and_restored(self) -> None:
+        self.models("--step", "models a", ACTION=f"open({str(self.root / 'edit')!r}, 'w')")
+        (self.root / "edit").unlink()
+        self.assertEqual(self.states()[0], "sources changed")
 
     def test_a_release_shares_its_rows_with_the_long_lane(self) -> None:
         self.assertEqual(self.models("--shard", "2/2", kind="--release"), (0, "c"))
