@@ -39,10 +39,10 @@ def helm(*arguments: object, values: Json) -> str:
 
 
 def released_chart(directory: pathlib.Path) -> pathlib.Path:
-    """Extracts the last release, and returns its chart."""
+    """Extracts the first release with a chart, which lacks the most values, and returns that chart."""
     tree = directory / "released"
     tree.mkdir()
-    releases.extract(list(releases.RELEASES.values())[-1], tree)
+    releases.extract(releases.RELEASES["0.3.0"], tree)
     return tree / CHART.relative_to(ROOT)
 
 
