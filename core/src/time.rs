@@ -2,6 +2,8 @@
 //! model may fire any armed timer and misses no interleaving.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use core::borrow::Borrow;
+use core::cmp::Ordering;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
@@ -214,14 +216,42 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// What has ended during a pause is told within this time.
 const MOMENT: Duration = Duration::from_millis(200);
 
+/// A timer's id in the maps of [`Timers`], with the same order.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Key(TimerId);
+
+impl Ord for Key {
+    /// Every write arms an fsync timeout, so most comparisons are between two of those. The derived comparison is too large to be inlined.
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        match (&self.0, &other.0) {
+            (TimerId::Flush(own), TimerId::Flush(other)) => own.cmp(other),
+            (own, other) => own.cmp(other),
+        }
+    }
+}
+
+impl PartialOrd for Key {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Borrow<TimerId> for Key {
+    fn borrow(&self) -> &TimerId {
+        &self.0
+    }
+}
+
 /// Armed timers. Equality and hash see which timers are armed, not when they are due.
 #[derive(Clone, Debug, Default)]
 pub struct Timers {
     /// A timer without a time is in `postponed`.
-    due: BTreeMap<TimerId, Option<u64>>,
-    order: BTreeSet<(u64, TimerId)>,
+    due: BTreeMap<Key, Option<u64>>,
+    order: BTreeSet<(u64, Key)>,
     /// The fsync timeouts that were armed since the last postponement.
-    fsync_order: BTreeSet<(u64, TimerId)>,
+    fsync_order: BTreeSet<(u64, Key)>,
     /// The other fsync timeouts. They share one time, so that moving them again costs nothing.
     postponed: BTreeSet<TimerId>,
     postponed_to: u64,
@@ -234,15 +264,15 @@ pub struct Timers {
 impl Timers {
     /// Arms `id` for `at`, moving it if it was armed.
     pub fn arm(&mut self, id: TimerId, at: Time) {
-        match self.due.insert(id.clone(), Some(at.0)) {
+        match self.due.insert(Key(id.clone()), Some(at.0)) {
             Some(old) if old == Some(at.0) => return,
             Some(old) => self.dequeue(&id, old),
             None => self.flushes += usize::from(matches!(id, TimerId::Flush(_))),
         }
-        self.order_of(&id).insert((at.0, id));
+        self.order_of(&id).insert((at.0, Key(id)));
     }
 
-    fn order_of(&mut self, id: &TimerId) -> &mut BTreeSet<(u64, TimerId)> {
+    fn order_of(&mut self, id: &TimerId) -> &mut BTreeSet<(u64, Key)> {
         match is_fsync_timeout(id) {
             true => &mut self.fsync_order,
             false => &mut self.order,
@@ -251,14 +281,14 @@ impl Timers {
 
     fn dequeue(&mut self, id: &TimerId, at: Option<u64>) {
         match at {
-            Some(at) => self.order_of(id).remove(&(at, id.clone())),
+            Some(at) => self.order_of(id).remove(&(at, Key(id.clone()))),
             None => self.postponed.remove(id),
         };
     }
 
     fn first(&self) -> Option<(u64, &TimerId)> {
         let mut first = self.postponed.first().map(|id| (self.postponed_to, id));
-        for (at, id) in self
+        for (at, Key(id)) in self
             .order
             .first()
             .into_iter()
@@ -299,8 +329,8 @@ impl Timers {
     /// Moves every armed fsync timeout to `at`.
     pub(crate) fn postpone_fsync_timeouts(&mut self, at: Time) {
         self.postponed_to = at.0;
-        for (_, id) in core::mem::take(&mut self.fsync_order) {
-            self.due.insert(id.clone(), None);
+        for (_, Key(id)) in core::mem::take(&mut self.fsync_order) {
+            self.due.insert(Key(id.clone()), None);
             self.postponed.insert(id);
         }
     }
@@ -341,7 +371,7 @@ impl Timers {
 
     /// All armed timers, in the order of their names.
     pub fn armed(&self) -> impl Iterator<Item = TimerId> + '_ {
-        self.due.keys().cloned()
+        self.due.keys().map(|key| key.0.clone())
     }
 
     /// When `id` is due, if it is armed.
@@ -366,7 +396,7 @@ impl Eq for Timers {}
 
 impl Hash for Timers {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        for id in self.due.keys() {
+        for Key(id) in self.due.keys() {
             id.hash(state);
         }
     }

@@ -460,12 +460,9 @@ impl Park {
     /// The least high watermark of `log` that a reply waits for.
     pub(crate) fn first_committed(&self, log: LogId) -> Option<Offset> {
         let (kind, end) = (MarkKind::Committed, 0);
-        let range = Mark { log, kind, end }..=Mark {
-            log,
-            kind,
-            end: Offset::MAX,
-        };
-        self.marks.range(range).next().map(|(mark, _)| mark.end)
+        // An upper bound would cost a second search.
+        let (mark, _) = self.marks.range(Mark { log, kind, end }..).next()?;
+        (mark.log == log && mark.kind == kind).then_some(mark.end)
     }
 
     fn index(&mut self, id: ReqId, parked: &Parked, add: bool) {
