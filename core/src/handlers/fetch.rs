@@ -153,7 +153,7 @@ fn follow(
     let only_tells = !waits && request.session_epoch == INCREMENTAL_FETCH;
     if !only_tells {
         // It has one fetch that waits. What it asked for stands.
-        for earlier in turn.park.fetches_of(id.conn) {
+        for earlier in Vec::from_iter(turn.park.fetches_of(id.conn)) {
             turn.unpark(earlier);
             turn.reply_fetch(earlier, FetchReply::nothing(ErrorCode::None));
         }
@@ -291,7 +291,7 @@ pub(crate) fn wake_followers(turn: &mut Turn<'_>, asking: Vec<ConnId>) {
     for conn in asking {
         for id in turn.park.fetches_of(conn) {
             mutant!(FollowerSleepsOn => continue);
-            turn.arm(TimerId::Park(id), Duration::ZERO);
+            turn.timers.arm(TimerId::Park(id), turn.now.mono);
         }
     }
 }

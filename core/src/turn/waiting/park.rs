@@ -147,7 +147,8 @@ pub(crate) enum Then {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Park {
     entries: BTreeMap<ReqId, Parked>,
-    marks: BTreeMap<Mark, BTreeSet<ReqId>>,
+    /// One index for each [`MarkKind`]. Every write releases two kinds, and producers usually wait for only one of them.
+    marks: [BTreeMap<Mark, BTreeSet<ReqId>>; 3],
     watches: BTreeMap<LogId, BTreeSet<ReqId>>,
     /// The number of logs that fetches watch, once for each fetch.
     watch_count: usize,
@@ -250,7 +251,7 @@ impl Park {
     ) -> Vec<(ReqId, Response)> {
         let range = Mark { log, kind, end: 0 }..=Mark { log, kind, end };
         let mut done = Vec::new();
-        for (mark, ids) in self.marks.extract_if(range, |_, _| true) {
+        for (mark, ids) in self.marks[kind as usize].extract_if(range, |_, _| true) {
             for id in ids {
                 let settled = self
                     .entries
@@ -289,7 +290,7 @@ impl Park {
         };
         let began = slots.wait_for_others();
         for Slot { mark, place, .. } in slots.give_up(log) {
-            set(&mut self.marks, mark, id, false);
+            set(&mut self.marks[mark.kind as usize], mark, id, false);
             let row = &mut response.responses[place.0].partition_responses[place.1];
             row.error_code = code.code();
             if code != ErrorCode::None {
@@ -355,7 +356,8 @@ impl Park {
             kind: MarkKind::Committed,
             end,
         };
-        for (&mark, ids) in self.marks.range(mark(before + 1)..=mark(end)) {
+        let marks = &self.marks[MarkKind::Committed as usize];
+        for (&mark, ids) in marks.range(mark(before + 1)..=mark(end)) {
             for id in ids {
                 let Some(Parked::Produce { slots, wait, .. }) = self.entries.get_mut(id) else {
                     continue;
@@ -389,7 +391,8 @@ impl Park {
             end: Offset::MAX,
         };
         self.marks
-            .range(first..=last)
+            .iter()
+            .flat_map(|marks| marks.range(first..=last))
             .flat_map(|(_, ids)| ids.iter().copied())
             .collect()
     }
@@ -415,12 +418,12 @@ impl Park {
     }
 
     /// Fetches of the connection that wait.
-    pub(crate) fn fetches_of(&self, conn: ConnId) -> Vec<ReqId> {
+    pub(crate) fn fetches_of(&self, conn: ConnId) -> impl Iterator<Item = ReqId> + '_ {
         let fetches = self
             .entries
             .range(all_of(conn))
             .filter(|(_, parked)| matches!(parked, Parked::Fetch { .. }));
-        fetches.map(|(&id, _)| id).collect()
+        fetches.map(|(&id, _)| id)
     }
 
     /// `log` is open or has failed: takes out what waits for no other.
@@ -444,7 +447,7 @@ impl Park {
 
     /// All that replies wait for of logs.
     pub(crate) fn marks(&self) -> impl Iterator<Item = Mark> + '_ {
-        self.marks.keys().copied()
+        self.marks.iter().flat_map(BTreeMap::keys).copied()
     }
 
     /// All that requests wait for and that is decided elsewhere.
@@ -461,20 +464,22 @@ impl Park {
     pub(crate) fn first_committed(&self, log: LogId) -> Option<Offset> {
         let (kind, end) = (MarkKind::Committed, 0);
         // An upper bound would cost a second search.
-        let (mark, _) = self.marks.range(Mark { log, kind, end }..).next()?;
-        (mark.log == log && mark.kind == kind).then_some(mark.end)
+        let (mark, _) = self.marks[kind as usize]
+            .range(Mark { log, kind, end }..)
+            .next()?;
+        (mark.log == log).then_some(mark.end)
     }
 
     fn index(&mut self, id: ReqId, parked: &Parked, add: bool) {
         match parked {
             Parked::Produce { slots, .. } => {
                 for mark in slots.marks() {
-                    set(&mut self.marks, mark, id, add);
+                    set(&mut self.marks[mark.kind as usize], mark, id, add);
                 }
             }
             Parked::Marked { marks, .. } => {
                 for &mark in marks {
-                    set(&mut self.marks, mark, id, add);
+                    set(&mut self.marks[mark.kind as usize], mark, id, add);
                 }
             }
             Parked::Fetch { logs, .. } => {
