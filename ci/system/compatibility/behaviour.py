@@ -220,7 +220,8 @@ def check() -> dict[str, int]:
     known = outcomes.read_known_failures()
     figures: dict[str, int] = {}
     problems: list[str] = []
-    for version, commit in releases.RELEASES.items():
+    # The latest release has the most tests, so its failures show first.
+    for version, commit in reversed(releases.RELEASES.items()):
         say(f"the tests of {version} ({commit})")
         results = run_release(commit, known[version])
         problems += [f"{version}: {problem}" for problem in outcomes.problems(results, known[version])]
