@@ -1,6 +1,6 @@
 """Explores the models exhaustively within their bounds: models [NAMES] [--write].
 
-The lane fails if docs/model-bounds.md has other bounds, or a state count that is off by more than a factor of two.
+The lane fails if models/bounds.md has other bounds, or a state count that is off by more than a factor of two.
 `--write` updates that page instead.
 """
 import pathlib
@@ -10,7 +10,7 @@ import sys
 from support import cargo, controls, state_counts, tables
 from support.run import ROOT, Failed, say, sh, tee
 
-PAGE = ROOT / "docs" / "model-bounds.md"
+PAGE = ROOT / "models" / "bounds.md"
 COLUMNS = ["Name", "Bounds", "Search", "States"]
 RESULT = re.compile(r"^model (\S+): states=(\d+) ", re.M)
 # A field of a model's `Debug` text.

@@ -1,7 +1,7 @@
 """Brings known-wrong behaviours to life and asks which check catches each: mutants [NAMES] [--all] [--both] [--write] [--seeds N] [--seconds N].
 
 A check that cannot fail proves nothing. `ci/mutants.tsv` says of each mutant which models look at what it changes, and
-what catches it. docs/mutants.md is generated from that file. Without names, or with `--all`, every mutant is run against each check
+what catches it. ci/mutants.md is generated from that file. Without names, or with `--all`, every mutant is run against each check
 that its row records, and the lane fails if the result differs. `--both` also runs the other kinds of check, and `--write` records the
 results in both files. Models and simulation must catch the canary.
 
@@ -23,7 +23,7 @@ from support.run import Failed, ROOT, lane, say, sh, tee
 CANARY = "AckBeforeAppend"
 DISASTER = ", ending with a disaster"
 MATRIX = ROOT / "ci" / "mutants.tsv"
-PAGE = ROOT / "docs" / "mutants.md"
+PAGE = ROOT / "ci" / "mutants.md"
 # What can catch a mutant, the quickest first.
 KINDS = ["by_tests", "by_models", "by_simulation"]
 COLUMNS = ["mutant", "models", *KINDS, "remark"]
@@ -254,7 +254,7 @@ if __name__ == "__main__":
     parser.add_argument("names", nargs="*", help="mutants to bring to life")
     parser.add_argument("--all", action="store_true", help="bring all of them to life, which is the default")
     parser.add_argument("--both", action="store_true", help="ask all checks, also where one has caught it")
-    parser.add_argument("--write", action="store_true", help="record what caught them in ci/mutants.tsv and docs/mutants.md")
+    parser.add_argument("--write", action="store_true", help="record what caught them in ci/mutants.tsv and ci/mutants.md")
     parser.add_argument("--seeds", type=int, default=200, help="seeds to try before a mutant counts as a survivor")
     parser.add_argument("--seconds", type=float, default=float("inf"), help="ask about no further mutant after so long")
     given = parser.parse_args()

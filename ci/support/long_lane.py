@@ -21,7 +21,7 @@ def seeds() -> list[Step]:
 
 def models() -> list[Step]:
     # The table needs no build. Every one of these steps fails if the table lacks a bound that the program has.
-    return [("models", name) for name in tables.rows(ROOT / "docs" / "model-bounds.md")]
+    return [("models", name) for name in tables.rows(ROOT / "models" / "bounds.md")]
 
 
 def mutants() -> list[Step]:

@@ -1,4 +1,4 @@
-"""Compares a model's run with its row in docs/model-bounds.md."""
+"""Compares a model's run with its row in models/bounds.md."""
 
 # Most changes to the core change the counts a little. A model that has collapsed or exploded changes them by more.
 FACTOR = 2

@@ -1,4 +1,4 @@
-//! Generates the reference in docs/cli.md from the clap definitions, and tests that the page is current.
+//! Generates the reference in docs/reference/cli.md from the clap definitions, and tests that the page is current.
 
 use std::fmt::Write;
 use std::fs;
@@ -6,7 +6,7 @@ use std::fs;
 use clap::builder::StyledStr;
 use clap::{Arg, Command, CommandFactory};
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cli.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/cli.md");
 
 /// Everything after this line is generated.
 const MARKER: &str = "<!-- Generated from the clap definitions. To update: UPDATE=1 cargo test -p highwater --bin highwater reference -->\n";
@@ -128,7 +128,7 @@ fn the_reference_is_current() {
     let current = fs::read_to_string(PAGE).unwrap();
     let (introduction, _) = current
         .split_once(MARKER)
-        .expect("docs/cli.md has the marker line");
+        .expect("docs/reference/cli.md has the marker line");
     let mut page = format!(
         "{introduction}{MARKER}\n### Common options\n\nEvery command that connects to a cluster accepts these.\n"
     );
@@ -149,7 +149,7 @@ fn the_reference_is_current() {
     } else {
         assert!(
             page == current,
-            "docs/cli.md is stale; run: UPDATE=1 cargo test -p highwater --bin highwater reference"
+            "docs/reference/cli.md is stale; run: UPDATE=1 cargo test -p highwater --bin highwater reference"
         );
     }
 }

@@ -365,7 +365,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "warning"}
             exp_annotations:
               summary: "An internal topic has fewer replicas than are configured."
-              runbook: docs/configuration.md#internal-topics
+              runbook: docs/reference/configuration.md#internal-topics
 
   - interval: 1m
     input_series:

@@ -137,7 +137,7 @@ class Client:
         self.producer.begin_transaction()
 
     def do_offsets(self, words: list[str]) -> None:
-        # This call can block beyond its timeout after the group coordinator was unreachable. See "Limits" in docs/jepsen.md.
+        # This call can block beyond its timeout after the group coordinator was unreachable. See "Limits" in docs/internals/jepsen.md.
         self.producer.send_offsets_to_transaction(offsets(words), self.consumer.consumer_group_metadata(), 10)
 
     def do_end(self, words: list[str]) -> None:

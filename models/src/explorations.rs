@@ -1,4 +1,4 @@
-//! The bounds of each model. `docs/model-bounds.md` lists them with their sizes.
+//! The bounds of each model. `models/bounds.md` lists them with their sizes.
 
 mod consumer_groups;
 mod quorum;

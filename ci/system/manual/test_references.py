@@ -131,7 +131,7 @@ def test_the_configuration_reference_is_current(node, topic):
         return table(["Key", "Default", "Meaning"], rows)
 
     check(
-        "configuration.md",
+        "reference/configuration.md",
         "configuration",
         [
             "### Broker keys",

@@ -210,7 +210,7 @@ groups:
           severity: warning
         annotations:
           summary: "An internal topic has fewer replicas than are configured."
-          runbook: docs/configuration.md#internal-topics
+          runbook: docs/reference/configuration.md#internal-topics
 
       - alert: HighwaterDifferingDefaults
         expr: count by (job, key) (count by (job, key, value) (highwater_default)) > 1

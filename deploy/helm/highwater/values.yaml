@@ -46,7 +46,7 @@ controllers:
 # Set this to false after the installation, so that pods that get empty volumes do not found a new, empty cluster.
 allowFounding: true
 
-# Settings for all nodes, with the keys of docs/configuration.md. A change restarts the pods.
+# Settings for all nodes, with the keys of docs/reference/configuration.md. A change restarts the pods.
 # With three or more brokers, the chart defaults to three replicas and min.insync.replicas=2.
 # Quote numbers of more than 15 digits, because Helm rounds them.
 config: {}

@@ -63,7 +63,7 @@ fn write(notice: &Notice) {
             topic = topic.as_str(),
             replication_factor,
             brokers,
-            "cannot create an internal topic, because too few brokers are registered and not cordoned; see docs/configuration.md#internal-topics"
+            "cannot create an internal topic, because too few brokers are registered and not cordoned; see docs/reference/configuration.md#internal-topics"
         ),
         Notice::MixedRacks => tracing::warn!(
             event = "racks_mixed",
