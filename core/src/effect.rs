@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::command::Command;
+use crate::finding::Finding;
 use crate::ids::{
     CallId, ConnId, Epoch, Gen, LogId, Offset, Peer, ProposalId, ReadId, ReqId, SegmentId,
 };
@@ -112,6 +113,14 @@ pub enum Effect {
     CreateMarker(RemoteId, String),
     /// A condition to report to the operator. It may repeat, so the driver limits how often it logs one. Never changes behaviour.
     Notice(crate::note::Notice),
+    /// Stores a finding, before any later effect changes the log that is its subject. It may repeat. Not answered.
+    ///
+    /// A [`Kind::RolledBack`](crate::finding::Kind) one is reported until an operator accepts the loss. A `Quarantined` one precedes the
+    /// effect that quarantines its log, and stays with that directory.
+    Report(alloc::boxed::Box<Finding>),
+    /// Deletes these quarantined directories and stored findings, for an operator. Each is a name from the last
+    /// [`Sign::Quarantined`](crate::live::Sign), or [`LATER_METADATA`](crate::health::LATER_METADATA). The next sign shows the result.
+    Discard(Vec<Str>),
     /// As [`SegmentOp::Remove`], but renames the log's directory to a stray one, which is used again if its topic returns.
     Quarantine {
         /// The log.

@@ -59,7 +59,7 @@ pub enum Event {
     /// A quota has removed all records from this connection's latest Fetch response. It precedes the connection's next Fetch.
     FetchThrottled(crate::ids::ConnId),
     /// Something for the health check. It replaces the last finding of its kind.
-    Found(Finding),
+    Found(Sign),
     /// The data directory durably has a [bookmark](crate::metadata::Image::bookmark) of this index, and never loses it for an earlier one.
     Bookmarked(MetaIndex),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
@@ -205,7 +205,7 @@ pub enum Outcome {
 
 /// A sign that the cluster may lack records, which only the driver can see.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum Finding {
+pub enum Sign {
     /// The data directory's logs are newer than the cluster's metadata. Its configs may be outdated, so retention and compaction stop.
     NewerLogs,
     /// Whether this node has evidence of later metadata than the cluster's, whose loss no operator has accepted. While any node has,

@@ -19,6 +19,8 @@ pub mod coordinator;
 mod effect;
 mod error;
 mod event;
+#[doc(hidden)]
+pub mod finding;
 mod handlers;
 pub mod health;
 mod ids;

@@ -551,6 +551,8 @@ impl Rig {
                 | Effect::Note(_)
                 | Effect::Notice(_)
                 | Effect::KeepSegments(..)
+                | Effect::Report(_)
+                | Effect::Discard(_)
                 | Effect::Exit
                 | Effect::Yield
                 | Effect::Configure(_)

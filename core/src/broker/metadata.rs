@@ -7,7 +7,7 @@ use super::Broker;
 use crate::controller::{on_broker, watch_balance, watch_broker};
 use crate::effect::Effect;
 use crate::error::ErrorCode;
-use crate::event::Finding;
+use crate::event::Sign;
 use crate::ids::{MetaIndex, ProposalId, ReqId};
 use crate::image::{Delta, Image};
 use crate::names::folder;
@@ -21,7 +21,7 @@ use crate::wire::Uuid;
 use crate::{membership, mutant};
 
 impl Broker {
-    pub(crate) fn on_found(&mut self, turn: &mut Turn<'_>, finding: Finding) {
+    pub(crate) fn on_found(&mut self, turn: &mut Turn<'_>, finding: Sign) {
         turn.evidence.on_found(finding);
         // The active controller's own node sends no periodic heartbeat.
         if !turn.is_stopping() && turn.unrecorded_later_metadata().is_some() {

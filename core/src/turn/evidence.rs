@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Turn;
-use crate::event::{Finding, QuarantinedLog};
+use crate::event::{QuarantinedLog, Sign};
 use crate::ids::BrokerId;
 use crate::mirror::{BACKUP_SOURCE, SOURCE};
 use crate::time::Wall;
@@ -23,7 +23,7 @@ pub(crate) struct Evidence {
     pub(crate) last_unclean_election: Option<Wall>,
     /// The latest topics whose deletion this broker has applied. Any other unknown topic may be one of later metadata.
     pub(crate) deleted_topics: VecDeque<Uuid>,
-    /// See [`Finding`] for the rest.
+    /// See [`Sign`] for the rest.
     pub(crate) has_newer_logs: bool,
     /// `None` until the driver has checked it, so a restart withdraws no report.
     has_later_metadata: Option<bool>,
@@ -38,18 +38,18 @@ pub(crate) struct SuspectNodes {
     pub(crate) went_back: Vec<i32>,
     /// The nodes of another cluster.
     pub(crate) foreign: Vec<i32>,
-    /// The nodes that report [`Finding::LaterMetadata`], until the metadata has that. Below feature level 4 it never does.
+    /// The nodes that report [`Sign::LaterMetadata`], until the metadata has that. Below feature level 4 it never does.
     pub(crate) later_metadata: Vec<i32>,
 }
 
 impl Evidence {
-    pub(crate) fn on_found(&mut self, finding: Finding) {
+    pub(crate) fn on_found(&mut self, finding: Sign) {
         match finding {
-            Finding::NewerLogs => self.has_newer_logs = true,
-            Finding::LaterMetadata(has_it) => self.has_later_metadata = Some(has_it),
-            Finding::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
-            Finding::UnrecoveredObjects(directories) => self.unrecovered_objects = directories,
-            Finding::Quarantined {
+            Sign::NewerLogs => self.has_newer_logs = true,
+            Sign::LaterMetadata(has_it) => self.has_later_metadata = Some(has_it),
+            Sign::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
+            Sign::UnrecoveredObjects(directories) => self.unrecovered_objects = directories,
+            Sign::Quarantined {
                 unrecovered,
                 comparable,
             } => (self.unrecovered, self.comparable) = (unrecovered, comparable),
@@ -80,7 +80,7 @@ impl Turn<'_> {
                 .is_some_and(|it| !it.starts_with(BACKUP_SOURCE))
     }
 
-    /// Returns the nodes that report [`Finding::LaterMetadata`], some perhaps twice.
+    /// Returns the nodes that report [`Sign::LaterMetadata`], some perhaps twice.
     pub(crate) fn later_metadata_nodes(&self) -> impl Iterator<Item = BrokerId> {
         let recorded = self.image.later_metadata_nodes().iter().copied();
         let heard =
@@ -98,7 +98,7 @@ impl Turn<'_> {
         unrecorded.map(|id| id.0).collect()
     }
 
-    /// Returns this node's [`Finding::LaterMetadata`], if the controller has yet to record it.
+    /// Returns this node's [`Sign::LaterMetadata`], if the controller has yet to record it.
     pub(crate) fn unrecorded_later_metadata(&self) -> Option<bool> {
         (self.evidence.has_later_metadata)
             .filter(|has_it| self.image.is_later_metadata_unrecorded(self.me(), *has_it))

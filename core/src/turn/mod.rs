@@ -33,6 +33,7 @@ use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::{Boot, NodeConfig};
 use crate::effect::{Effect, Outbox};
 use crate::error::ErrorCode;
+use crate::finding::Finding;
 use crate::ids::{BrokerId, CallId, ConnId, LogId, Offset, ProposalId, ReadId, ReqId};
 use crate::image::Image;
 use crate::mutant;
@@ -212,6 +213,10 @@ impl Turn<'_> {
     /// Reports a condition to the operator.
     pub(crate) fn notice(&mut self, notice: Notice) {
         self.push(Effect::Notice(notice));
+    }
+
+    pub(crate) fn report(&mut self, finding: Finding) {
+        self.push(Effect::Report(finding.into()));
     }
 
     /// Like [`Self::note`], of what the metadata says: what it says of the time before this run is no news.

@@ -1,7 +1,7 @@
 //! What is too old, or too much, goes; and what somebody asks to be deleted.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Effect, Event, Finding, Reply, Response};
+use highwater_core::live::{Body, Effect, Event, Reply, Response, Sign};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::live::FetchRequest;
 use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
@@ -280,7 +280,7 @@ fn a_segment_is_kept_as_long_as_its_last_record() {
 fn retention_stops_if_the_metadata_is_older_than_the_logs() {
     let mut alone = Alone::with(|config| config.retention_ms = 1_000);
     produce(&mut alone, 50, 0);
-    alone.take(Event::Found(Finding::NewerLogs));
+    alone.take(Event::Found(Sign::NewerLogs));
     alone.now.wall = Wall(10_000);
     alone.fire(TimerId::Retention);
     assert_eq!(bounds(&alone), (0, 1));
@@ -292,7 +292,7 @@ fn retention_waits_until_the_loss_of_later_metadata_is_accepted() {
     produce(&mut alone, 50, 0);
     alone.now.wall = Wall(10_000);
     for (is_reported, start) in [(true, 0), (false, 1)] {
-        alone.take(Event::Found(Finding::LaterMetadata(is_reported)));
+        alone.take(Event::Found(Sign::LaterMetadata(is_reported)));
         assert_eq!(
             alone.node.image().later_metadata_nodes().len(),
             usize::from(is_reported)

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use highwater_core::BrokerId;
-use highwater_core::live::Finding;
+use highwater_core::live::Sign;
 
 use crate::io::clock;
 
@@ -23,14 +23,14 @@ pub(super) struct ForeignNodes(BTreeMap<BrokerId, Duration>);
 
 impl ForeignNodes {
     /// Returns the new list, if it has changed.
-    pub(super) fn on_rejected(&mut self, node: BrokerId) -> Option<Finding> {
+    pub(super) fn on_rejected(&mut self, node: BrokerId) -> Option<Sign> {
         let is_new = (self.0.len() < MAX_NODES || self.0.contains_key(&node))
             && self.0.insert(node, clock::mono() + REPORT_TIME).is_none();
         is_new.then(|| self.finding())
     }
 
     /// Resolves with the new list once a node has stopped trying. Safe to cancel.
-    pub(super) async fn expiry(&mut self) -> Finding {
+    pub(super) async fn expiry(&mut self) -> Sign {
         let Some(first) = self.0.values().copied().min() else {
             return std::future::pending().await;
         };
@@ -39,7 +39,7 @@ impl ForeignNodes {
         self.finding()
     }
 
-    fn finding(&self) -> Finding {
-        Finding::ForeignNodes(self.0.keys().copied().collect())
+    fn finding(&self) -> Sign {
+        Sign::ForeignNodes(self.0.keys().copied().collect())
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use highwater_core::BrokerId;
 use highwater_core::health::LATER_METADATA;
-use highwater_core::live::{Event, Finding};
+use highwater_core::live::{Event, Sign};
 use highwater_core::metadata::Image;
 use highwater_raft::Saved;
 
@@ -62,7 +62,7 @@ impl Check {
     pub(crate) fn watch(mut self, events: Sender<Event>) {
         let send = move |has_it| {
             events
-                .send(Event::Found(Finding::LaterMetadata(has_it)))
+                .send(Event::Found(Sign::LaterMetadata(has_it)))
                 .is_ok()
         };
         task::spawn(async move {

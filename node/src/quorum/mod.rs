@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use highwater_core::live::{Finding, MetaEvent};
+use highwater_core::live::{MetaEvent, Sign};
 use highwater_core::wire::Uuid;
 use highwater_core::{BrokerId, QuorumMember};
 use highwater_raft::live::{Effect, Event as RaftEvent, Start};
@@ -43,7 +43,7 @@ pub(crate) enum Event {
     CaughtUp,
     /// Connections to this broker are refused.
     ListenerLost(BrokerId),
-    Found(Finding),
+    Found(Sign),
     /// The node cannot go on.
     Fatal(String),
 }

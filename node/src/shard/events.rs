@@ -1,6 +1,6 @@
 //! Turns the events of the node's parts into inputs of the core.
 
-use highwater_core::live::{Effect, Event as CoreEvent, Finding, MetaEvent};
+use highwater_core::live::{Effect, Event as CoreEvent, MetaEvent, Sign};
 use highwater_core::metadata::JOURNAL_METADATA_VERSION;
 use highwater_core::{Lost, Note};
 
@@ -54,7 +54,7 @@ impl Shard {
                 self.own
                     .remote
                     .on_unrecovered(self.node.image(), &directories);
-                self.handle(CoreEvent::Found(Finding::UnrecoveredObjects(directories)))
+                self.handle(CoreEvent::Found(Sign::UnrecoveredObjects(directories)))
             }
             Event::Tiering(tiering::Event::CheckFailed(error)) => {
                 self.outbox.push(Effect::Note(Note::RemoteFailed {

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use highwater_core::invariant::watch::Watch;
-use highwater_core::live::{Event as CoreEvent, Finding, Outbox};
+use highwater_core::live::{Event as CoreEvent, Outbox, Sign};
 use highwater_core::{ConnId, Node, Now, Wall};
 use tokio::sync::{mpsc, oneshot};
 
@@ -217,7 +217,7 @@ impl Shard {
     async fn check_former_metadata(&mut self) {
         let mut check = Check::new(&self.own.settings, self.node.image(), &self.own.bookmark);
         if self.node.image().has_recovery_point() && check.run().await.unwrap_or(true) {
-            self.handle(CoreEvent::Found(Finding::LaterMetadata(true)));
+            self.handle(CoreEvent::Found(Sign::LaterMetadata(true)));
         }
         check.watch(self.own.events.clone());
     }
@@ -235,7 +235,7 @@ impl Shard {
                 event = "metadata_older_than_logs",
                 "this node's logs are newer than the cluster's metadata; see docs/operations.md#some-nodes-went-back-in-time"
             );
-            self.handle(CoreEvent::Found(Finding::NewerLogs));
+            self.handle(CoreEvent::Found(Sign::NewerLogs));
         }
     }
 

@@ -3,7 +3,7 @@
 use std::io;
 
 use bytes::Bytes;
-use highwater_core::live::{CorruptRange, Finding};
+use highwater_core::live::{CorruptRange, Sign};
 use highwater_core::log::ReadPlan;
 use highwater_core::share::Scanned;
 use highwater_core::{Fault, Lack, LogEvent, LogId, Offset, ReadId};
@@ -32,7 +32,7 @@ pub(crate) enum Completion {
     /// The scrubber has found where intact batches follow corrupt ones.
     CorruptRange(LogId, CorruptRange),
     /// The quarantined directories have changed.
-    Found(Finding),
+    Found(Sign),
     /// The writes that were left to the operating system must be fsynced now.
     FlushDue,
     /// Disk space and file descriptors are available again.
@@ -55,7 +55,7 @@ pub(crate) enum Outcome {
     TrimEnded(LogId, Option<Offset>),
     WritesBlocked(LogId, Lack),
     CorruptRange(LogId, CorruptRange),
-    Found(Finding),
+    Found(Sign),
 }
 
 impl Storage {

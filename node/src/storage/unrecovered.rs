@@ -9,7 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use highwater_core::live::{Finding, QuarantinedLog};
+use highwater_core::live::{QuarantinedLog, Sign};
 use tokio::sync::mpsc;
 
 use super::bookmark::mark_recovered;
@@ -200,8 +200,8 @@ impl Listing {
         std::future::pending().await
     }
 
-    fn finding(&self) -> Finding {
-        Finding::Quarantined {
+    fn finding(&self) -> Sign {
+        Sign::Quarantined {
             unrecovered: self
                 .unrecovered
                 .iter()
@@ -231,8 +231,7 @@ mod tests {
                 (mpsc::unbounded_channel(), Sender::channel());
             task::spawn(watch(data.clone(), Vec::new(), watched, completions));
             causes.send(Quarantine::Unmarked(log.into())).unwrap();
-            let Some(Completion::Found(Finding::Quarantined { unrecovered, .. })) =
-                found.recv().await
+            let Some(Completion::Found(Sign::Quarantined { unrecovered, .. })) = found.recv().await
             else {
                 panic!("it is reported");
             };
