@@ -6,7 +6,7 @@
   ci/lane compat record COMMIT    makes COMMIT the last release. The binary must be a build of that commit.
 
 The first and the third also fail if a known failure of a released test is not under "Breaking changes" in the changelog.
-docs/upgrading.md states the promise, and what this lane cannot see.
+docs/internals/compatibility.md states the promise, and what this lane cannot see.
 """
 import argparse
 import collections

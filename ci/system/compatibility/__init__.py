@@ -1,1 +1,1 @@
-"""The parts of `ci/lane compat`. docs/upgrading.md states the promise that they check."""
+"""The parts of `ci/lane compat`. docs/internals/compatibility.md states the promise that they check."""

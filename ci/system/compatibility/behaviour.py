@@ -227,6 +227,7 @@ def check() -> dict[str, int]:
         problems += [f"{version}: {problem}" for problem in outcomes.problems(results, known[version])]
         figures |= {f"passed_{version}": sum(results.values()), f"known_failures_{version}": len(known[version])}
     if problems:
-        advice = f"Restore the released behaviour, or correct {outcomes.KNOWN_FAILURES.relative_to(ROOT)}. See docs/upgrading.md."
+        table = outcomes.KNOWN_FAILURES.relative_to(ROOT)
+        advice = f"Restore the released behaviour, or correct {table}. See docs/internals/compatibility.md."
         raise Failed("\n  ".join(["the tests of the releases have unexpected results:", *problems, advice]))
     return figures
