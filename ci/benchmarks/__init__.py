@@ -1,1 +1,1 @@
-"""The benchmarks. docs/performance.md has their methods and results."""
+"""The benchmarks. docs/internals/benchmarks.md has their methods and results."""
