@@ -118,7 +118,7 @@ def test_the_api_reference_is_current(node):
         (key, names[key], f"{low} to {high}" if high > low else low)
         for key, low, high in sorted(response.array(lambda: response.take("hhh")))
     ]
-    check("compatibility.md", "apis", table(["Key", "API", "Versions"], rows))
+    check("reference/apis.md", "apis", table(["Key", "API", "Versions"], rows))
 
 
 def test_the_configuration_reference_is_current(node, topic):
@@ -181,4 +181,4 @@ def test_the_metric_reference_is_current(node, settings, topic):
         name = family.samples[0].name if family.type == "counter" else family.name
         labels = [f"`{label}`" for label in family.samples[0].labels if label != "le"]
         rows.append((f"`{name}`", family.type, ", ".join(labels), family.documentation))
-    check("monitoring.md", "metrics", table(["Metric", "Type", "Labels", "Meaning"], sorted(rows)))
+    check("reference/metrics.md", "metrics", table(["Metric", "Type", "Labels", "Meaning"], sorted(rows)))
