@@ -147,9 +147,9 @@ def links_of(page: pathlib.Path) -> list[str]:
 
 
 def test_the_index_links_every_page():
-    index = ROOT / "docs" / "README.md"
-    linked = {(index.parent / link.partition("#")[0]).resolve() for link in links_of(index)}
-    pages = set(files("*.md")) - {index, ROOT / "README.md"}
+    manual, internals = ROOT / "docs" / "README.md", ROOT / "docs" / "internals" / "README.md"
+    linked = {(index.parent / link.partition("#")[0]).resolve() for index in (manual, internals) for link in links_of(index)}
+    pages = set(files("*.md")) - {manual, ROOT / "README.md"}
     assert ROOT / "docs" / "internals" / "storage.md" in pages
     assert not [str(page.relative_to(ROOT)) for page in sorted(pages) if page.resolve() not in linked]
 
