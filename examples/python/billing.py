@@ -25,7 +25,8 @@ def send_invoices(orders: list[Message]) -> None:
 
 
 if transactional:
-    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": f"billing-{instance}"})
+    # After brokers restart, librdkafka can hang in send_offsets_to_transaction until one of its connections closes.
+    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": f"billing-{instance}", "connections.max.idle.ms": 5000})
     producer.init_transactions()
 else:
     producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
