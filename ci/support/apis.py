@@ -1,7 +1,7 @@
 """The keys of the APIs that Highwater serves, by their names."""
 
 # APIs that Kafka does not have.
-OWN_KEYS = {"ListShareRecords": 9004, "MirrorAppend": 9005}
+OWN_KEYS = {"ListShareRecords": 9004, "MirrorAppend": 9005, "DescribeFindings": 9006, "DiscardFindings": 9007}
 
 KEYS = {
     "Produce": 0,

@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use crate::command::Command;
 use crate::error::{Fault, Lack};
+use crate::finding::{Cause, Finding};
 use crate::ids::{
     BrokerId, CallId, Epoch, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId, ReqId,
     SegmentId,
@@ -215,34 +216,67 @@ pub enum Sign {
     ForeignNodes(Vec<BrokerId>),
     /// The directories in the object store with objects that arrived after this cluster's recovery.
     UnrecoveredObjects(Vec<String>),
-    /// What the data directory has besides its logs.
+    /// The lines of this node's report of later metadata.
+    LaterMetadataReport(Vec<Str>),
+    /// What the data directory has besides its logs. The driver sends it once its logs are open, and after each change.
     Quarantined {
-        /// The names that fail the health check until an operator removes them.
-        unrecovered: Vec<Str>,
-        /// The directories that fail it if their partition's leader lacks their records.
-        comparable: Vec<QuarantinedLog>,
+        /// The stored findings of rolled-back logs and brokers.
+        losses: Vec<Finding>,
+        /// The directories of former replicas.
+        copies: Vec<QuarantinedCopy>,
     },
 }
 
-/// The directory of a former replica, and the last record that it knew to be committed.
+/// A quarantined directory, or a copy of a log that an operator has left in the data directory.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct QuarantinedCopy {
+    /// Its path in the data directory.
+    pub name: Str,
+    /// Why it was quarantined. Releases up to 0.4.0 did not record that.
+    pub cause: Option<Cause>,
+    /// The size of its files.
+    pub bytes: u64,
+    /// It fails the health check until an operator deletes it, whatever its partition has.
+    pub is_unrecovered: bool,
+    /// Its contents, if they can be read.
+    pub log: Option<QuarantinedLog>,
+}
+
+/// What a [`QuarantinedCopy`] has.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct QuarantinedLog {
-    /// The directory's name.
-    pub name: Str,
     /// The topic.
     pub topic_id: Uuid,
     /// The partition's number.
     pub partition: i32,
-    /// The record's offset.
-    pub offset: Offset,
-    /// The record's leader epoch. It is -1, like the offset, if a damaged directory has no such record.
-    pub epoch: Epoch,
+    /// Its log start offset.
+    pub first: Offset,
+    /// Its last record.
+    pub last: Option<StoredRecord>,
+    /// The last record that it knew to be committed.
+    pub committed: Option<StoredRecord>,
     /// The commit point of a damaged directory, if its records end before that.
     pub missing_end: Option<Offset>,
-    /// The checksum of the record's batch, unless that is corrupt or compacted. A restored cluster reuses epochs.
-    pub crc: Option<u32>,
     /// For an operator's copy: the [bookmarks](crate::metadata::Image::bookmark) that were copied with it.
     pub bookmarks: Option<Vec<String>>,
     /// The bookmark in the directory itself.
     pub own_bookmark: Option<String>,
+}
+
+impl QuarantinedLog {
+    /// Returns true if it shows that a record was committed.
+    pub fn has_committed_records(&self) -> bool {
+        self.committed.is_some() || self.missing_end.is_some()
+    }
+}
+
+/// Identifies a record across the replicas of its partition.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct StoredRecord {
+    /// Its offset.
+    pub offset: Offset,
+    /// Its leader epoch.
+    pub epoch: Epoch,
+    /// The checksum of its batch, unless that is corrupt or compacted. A restored cluster reuses epochs.
+    pub crc: Option<u32>,
 }

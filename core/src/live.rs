@@ -6,7 +6,9 @@ pub use crate::command::{
     Command, FEATURES, LATEST_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION,
 };
 pub use crate::effect::{Effect, Outbox};
-pub use crate::event::{CorruptRange, Event, MetaEvent, QuarantinedLog, Sign};
+pub use crate::event::{
+    CorruptRange, Event, MetaEvent, QuarantinedCopy, QuarantinedLog, Sign, StoredRecord,
+};
 pub use crate::handlers::api_versions;
 pub use crate::image::is_valid_topic_config;
 pub use crate::monitoring::ask_leader;

@@ -315,7 +315,7 @@ async fn check_no_cluster_calls(frames: &mut mpsc::Receiver<FrameEvent>) -> io::
         biased;
         from = called => Err(io::Error::other(format!(
             "this node has an empty data directory and names no other controller, but node {from} knows it as a member of an existing \
-             cluster: set controller.quorum.bootstrap.servers to that cluster's controllers; see docs/operations.md#replace-a-disk"
+             cluster: set controller.quorum.bootstrap.servers to that cluster's controllers; see docs/cluster-changes.md#replace-a-disk"
         ))),
         () = clock::sleep(FOUNDING_DELAY) => Ok(()),
     }
@@ -427,7 +427,7 @@ fn announce(
             event = "fd_limit_low",
             descriptors = descriptors.all,
             connections = descriptors.connections,
-            "the file descriptor limit is low, which limits client connections and open segments; see docs/operations.md#too-many-open-files"
+            "the file descriptor limit is low, which limits client connections and open segments; see docs/troubleshooting.md#too-many-open-files"
         );
     }
 }
@@ -464,7 +464,7 @@ async fn served(
             event = "awaiting_quorum",
             voters = voters.join(","),
             attempts = causes(),
-            "not ready: waiting for the voters to elect a controller{hint}; see docs/operations.md#no-quorum"
+            "not ready: waiting for the voters to elect a controller{hint}; see docs/troubleshooting.md#no-active-controller"
         );
     }
 }

@@ -364,7 +364,7 @@ impl RaftLogStorage<Types> for Journal {
         // Below feature level 4, nothing else notices a fork.
         if self.0.borrow().applied.is_some_and(|id| id.index >= from) {
             return Err(io::Error::other(
-                "the leader lacks metadata that this node has applied; see docs/operations.md#some-nodes-went-back-in-time",
+                "the leader lacks metadata that this node has applied; see docs/disaster-recovery.md#a-node-ran-on-an-old-copy",
             ));
         }
         self.store(vec![Record::Truncate(from)], Waiter::Nobody)

@@ -21,8 +21,8 @@ use crate::wire::Uuid;
 use crate::{membership, mutant};
 
 impl Broker {
-    pub(crate) fn on_found(&mut self, turn: &mut Turn<'_>, finding: Sign) {
-        turn.evidence.on_found(finding);
+    pub(crate) fn on_found(&mut self, turn: &mut Turn<'_>, sign: Sign) {
+        turn.evidence.on_found(sign);
         // The active controller's own node sends no periodic heartbeat.
         if !turn.is_stopping() && turn.unrecorded_later_metadata().is_some() {
             self.announce(turn);

@@ -203,9 +203,18 @@ impl Broker {
                 handlers::describe_configs(
                     turn,
                     (&self.replicas, &self.coordinators, &self.transactions),
+                    &asked.client,
                     &request,
                 ),
             ),
+            Body::DescribeFindings(_) => {
+                let services = (&self.replicas, &self.coordinators, &self.transactions);
+                turn.reply(id, handlers::describe_findings(turn, services, asked));
+            }
+            Body::DiscardFindings(request) => {
+                let response = handlers::discard_findings(turn, &request);
+                turn.reply(id, response);
+            }
             Body::ListConfigResources(request) => {
                 turn.reply(id, handlers::list_config_resources(turn, version, &request));
             }

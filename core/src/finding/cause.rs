@@ -3,6 +3,11 @@
 named! {
     /// What shows a finding.
     Cause {
+        // What the health check finds.
+        BelowMinIsr = "below_min_isr": "the ISR is smaller than min.insync.replicas",
+        OffsetBeyondEnd = "offset_beyond_end": "the committed offset is beyond the log end",
+        EpochNotReached = "epoch_not_reached": "the partition has not reached the committed leader epoch",
+        OtherEpoch = "other_epoch": "the record before the committed offset has another leader epoch",
         // What the data directory shows.
         BehindCommitPoint = "behind_commit_point": "the log ends before the offset that it had committed",
         SegmentGap = "segment_gap": "a segment does not continue the log",

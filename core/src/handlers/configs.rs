@@ -11,7 +11,7 @@ use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::health;
 use crate::image::{Described, ResourceType};
-use crate::protocol::Response;
+use crate::protocol::{Client, Response};
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::live::describe_configs_request::DescribeConfigsResource;
@@ -30,6 +30,7 @@ const UNSET: usize = 1000;
 pub(crate) fn describe_configs(
     turn: &Turn<'_>,
     services: health::Services<'_>,
+    client: &Client,
     request: &DescribeConfigsRequest,
 ) -> Response {
     let asked = once(&request.resources, |asked| {
@@ -57,7 +58,7 @@ pub(crate) fn describe_configs(
                     let reports = keys
                         .iter()
                         .flatten()
-                        .filter_map(|name| health_row(turn, services, name));
+                        .filter_map(|name| health_row(turn, services, client, name));
                     result.configs.extend(reports);
                 }
             }
@@ -115,9 +116,10 @@ fn describe(
 fn health_row(
     turn: &Turn<'_>,
     services: health::Services<'_>,
+    client: &Client,
     name: &Str,
 ) -> Option<DescribeConfigsResourceResult> {
-    let value = health::report(turn, services, name)?;
+    let value = health::keys::report(turn, services, client, name)?;
     Some(DescribeConfigsResourceResult {
         name: name.detach(),
         value: Some(value),

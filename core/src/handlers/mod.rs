@@ -12,6 +12,7 @@ mod describe_transactions;
 mod epochs;
 mod fetch;
 mod find_coordinator;
+mod findings;
 mod groups;
 mod hurry;
 mod init_producer_id;
@@ -59,6 +60,7 @@ pub(crate) use fetch::{
     on_remote_reads_timer, wake, wake_followers,
 };
 pub(crate) use find_coordinator::find_coordinator;
+pub(crate) use findings::{describe_findings, discard_findings};
 pub(crate) use groups::{
     delete_groups, describe_groups, heartbeat, join_group, leave_group, list_groups, sync_group,
 };

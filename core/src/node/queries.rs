@@ -7,6 +7,7 @@ use core::ops::Bound;
 use super::Node;
 use crate::config::Config;
 use crate::coordinator::{Coordinator, Transactions};
+use crate::finding::Kind;
 use crate::ids::{BrokerId, LogId, Offset, ReqId};
 use crate::image::Image;
 use crate::monitoring::{OffsetSeen, PartitionSeen, ShareSeen, offset_seen};
@@ -131,6 +132,29 @@ impl Node {
             has_wrong_store: tiering.has_wrong_store(table, &self.image, &self.config),
             other_histories: tiering.other_histories().count(),
         }
+    }
+
+    /// Counts this node's findings of each kind that a node can know, and the bytes of its quarantined directories. What the data directory
+    /// shows is left out until the driver has listed it. Unstable.
+    #[doc(hidden)]
+    pub fn finding_counts(&self) -> (Vec<(Kind, usize)>, Option<u64>) {
+        let (evidence, replicas) = (&self.evidence, &self.broker.replicas);
+        let findings = health::Findings {
+            image: &self.image,
+            config: &self.config,
+            evidence,
+            replicas,
+        };
+        let is_listed = evidence.has_listed_directory;
+        let needs_listing = [Kind::RolledBack, Kind::UnrecoveredCopy, Kind::Quarantined];
+        let kinds = (Kind::ALL.iter().copied()).filter(|kind| {
+            kind.is_reported_by_brokers() && (is_listed || !needs_listing.contains(kind))
+        });
+        let bytes = is_listed.then(|| evidence.copies.iter().map(|copy| copy.bytes).sum());
+        (
+            kinds.map(|kind| (kind, findings.of(kind).len())).collect(),
+            bytes,
+        )
     }
 
     /// Returns true if the upload of a log is to take corrupt batches as they are, because no other replica can have intact ones.

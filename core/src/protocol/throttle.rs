@@ -28,5 +28,5 @@ throttled! {
     OffsetDelete OffsetFetch OffsetForLeaderEpoch Produce RemoveRaftVoter SyncGroup TxnOffsetCommit UnregisterBroker
     UpdateFeatures AlterRemoteLogs
     AlterShareGroupOffsets DeleteShareGroupOffsets DescribeShareGroupOffsets ShareAcknowledge ShareFetch ShareGroupDescribe
-    ShareGroupHeartbeat ShareState ListShareRecords MirrorAppend
+    ShareGroupHeartbeat ShareState ListShareRecords MirrorAppend DescribeFindings DiscardFindings
 }

@@ -1,7 +1,7 @@
 //! Tiered storage (KIP-405): the object store's operations, and the names and the format of its objects.
 //!
 //! The metadata lists each partition's objects ([`crate::metadata::RemoteLog`]). The leader uploads, commits and sweeps them, in
-//! `replica/tiering`. docs/tiered-storage.md has the design.
+//! `replica/tiering`. docs/internals/tiering.md has the design.
 
 mod keys;
 mod markers;

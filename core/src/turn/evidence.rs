@@ -5,8 +5,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Turn;
-use crate::event::{QuarantinedLog, Sign};
+use crate::event::{QuarantinedCopy, Sign};
+use crate::finding::Finding;
 use crate::ids::BrokerId;
+use crate::image::Image;
 use crate::mirror::{BACKUP_SOURCE, SOURCE};
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
@@ -27,9 +29,11 @@ pub(crate) struct Evidence {
     pub(crate) has_newer_logs: bool,
     /// `None` until the driver has checked it, so a restart withdraws no report.
     has_later_metadata: Option<bool>,
-    pub(crate) unrecovered: Vec<Str>,
+    pub(crate) later_metadata_report: Vec<Str>,
     pub(crate) unrecovered_objects: Vec<String>,
-    pub(crate) comparable: Vec<QuarantinedLog>,
+    pub(crate) has_listed_directory: bool,
+    pub(crate) losses: Vec<Finding>,
+    pub(crate) copies: Vec<QuarantinedCopy>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -43,17 +47,34 @@ pub(crate) struct SuspectNodes {
 }
 
 impl Evidence {
-    pub(crate) fn on_found(&mut self, finding: Sign) {
-        match finding {
+    pub(crate) fn on_found(&mut self, sign: Sign) {
+        match sign {
             Sign::NewerLogs => self.has_newer_logs = true,
             Sign::LaterMetadata(has_it) => self.has_later_metadata = Some(has_it),
             Sign::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
             Sign::UnrecoveredObjects(directories) => self.unrecovered_objects = directories,
-            Sign::Quarantined {
-                unrecovered,
-                comparable,
-            } => (self.unrecovered, self.comparable) = (unrecovered, comparable),
+            Sign::LaterMetadataReport(lines) => self.later_metadata_report = lines,
+            Sign::Quarantined { losses, copies } => {
+                (self.has_listed_directory, self.losses, self.copies) = (true, losses, copies)
+            }
         }
+    }
+
+    pub(crate) fn has_own_later_metadata(&self) -> bool {
+        self.has_later_metadata == Some(true)
+    }
+
+    /// Returns the nodes that report [`Sign::LaterMetadata`], some perhaps twice.
+    pub(crate) fn later_metadata_nodes(
+        &self,
+        image: &Image,
+        me: BrokerId,
+    ) -> impl Iterator<Item = BrokerId> {
+        let recorded = image.later_metadata_nodes().iter().copied();
+        let heard = (self.own.later_metadata.iter()).chain(&self.relayed.later_metadata);
+        recorded
+            .chain(heard.copied().map(BrokerId))
+            .chain(self.has_own_later_metadata().then_some(me))
     }
 
     pub(crate) fn on_topic_deleted(&mut self, id: Uuid) {
@@ -80,14 +101,8 @@ impl Turn<'_> {
                 .is_some_and(|it| !it.starts_with(BACKUP_SOURCE))
     }
 
-    /// Returns the nodes that report [`Sign::LaterMetadata`], some perhaps twice.
     pub(crate) fn later_metadata_nodes(&self) -> impl Iterator<Item = BrokerId> {
-        let recorded = self.image.later_metadata_nodes().iter().copied();
-        let heard =
-            (self.evidence.own.later_metadata.iter()).chain(&self.evidence.relayed.later_metadata);
-        recorded
-            .chain(heard.copied().map(BrokerId))
-            .chain((self.evidence.has_later_metadata == Some(true)).then(|| self.me()))
+        self.evidence.later_metadata_nodes(self.image, self.me())
     }
 
     /// Returns the reports that the active controller passes on in its heartbeat responses.

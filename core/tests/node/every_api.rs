@@ -54,6 +54,7 @@ fn who_asks_for_nothing_is_answered() {
         ShareAcknowledgeRequest ShareFetchRequest ShareGroupDescribeRequest ShareGroupHeartbeatRequest
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
         StreamsGroupDescribeRequest StreamsGroupHeartbeatRequest ListShareRecordsRequest MirrorAppendRequest
+        DescribeFindingsRequest DiscardFindingsRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();
     assert_eq!(asked, announced);

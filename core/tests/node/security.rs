@@ -302,6 +302,44 @@ fn listing_share_records_needs_describe_on_the_group_and_the_topic() {
 }
 
 #[test]
+fn findings_need_describe_configs_and_their_deletion_needs_alter_on_the_cluster() {
+    let mut alone = secured();
+    alone.identity = user("alice");
+    let (denied, allowed) = (ErrorCode::ClusterAuthorizationFailed.code(), 0);
+    for (granted, expected) in [
+        (Operation::Describe, [denied, denied]),
+        (Operation::DescribeConfigs, [allowed, denied]),
+        (
+            Operation::Alter,
+            [allowed, ErrorCode::InvalidRequest.code()],
+        ),
+    ] {
+        let acl = alice_may(granted, Pattern::Literal, "kafka-cluster");
+        alone.learn_of(
+            Acl {
+                resource: Resource::Cluster,
+                ..acl
+            }
+            .to_record(false),
+        );
+        // The broker has not listed this name.
+        let request = highwater_core::wire::live::DiscardFindingsRequest {
+            names: vec!["../t-0-damaged".into()],
+        };
+        let codes = [
+            Body::DescribeFindings(Default::default()),
+            Body::DiscardFindings(request),
+        ]
+        .map(|body| match alone.ask(0, body) {
+            Reply::Body(Response::DescribeFindings(response)) => response.error_code,
+            Reply::Body(Response::DiscardFindings(response)) => response.error_code,
+            other => panic!("{other:?}"),
+        });
+        assert_eq!(codes, expected);
+    }
+}
+
+#[test]
 fn appending_to_a_mirror_needs_alter_on_the_cluster() {
     let mut alone = secured();
     alone.identity = user("alice");

@@ -1,4 +1,4 @@
-//! `/metrics`: all that is counted, and how partitions and groups are, as OpenMetrics text. docs/monitoring.md lists what is on it.
+//! `/metrics`: all that is counted, and how partitions and groups are, as OpenMetrics text. docs/reference/metrics.md lists what is on it.
 
 mod cluster;
 mod health;
@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use highwater_core::api::Origin;
+use highwater_core::finding::Kind;
 use highwater_core::observe::{self, ClusterSeen, Condition, LogSeen, PartitionSeen, Status};
 use highwater_core::{LogId, Node, Wall};
 use prometheus_client::collector::Collector;
@@ -54,6 +55,8 @@ struct Page {
     status: Status,
     cluster: ClusterSeen,
     silent_voters: usize,
+    /// The count of each kind, and the quarantined bytes.
+    findings: (Vec<(Kind, usize)>, Option<u64>),
     defaults: Vec<(&'static str, String)>,
     remote_requests: u64,
 }
@@ -92,6 +95,7 @@ impl View {
             silent_voters: self
                 .look(|node| node.silent_voters(Wall(clock::wall_ms())))
                 .await?,
+            findings: self.look(Node::finding_counts).await?,
             defaults: self.look(Node::defaults).await?,
             room: disk::room(&self.data).await.ok(),
             remote_requests: self.store.as_ref().map_or(0, |store| store.requests()),

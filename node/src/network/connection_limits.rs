@@ -99,7 +99,7 @@ impl ConnectionLimits {
             if !std::mem::replace(&mut told, true) {
                 tracing::warn!(
                     event = "connection_limit",
-                    "reached max.connections or the file descriptor limit; new connections wait; see docs/operations.md#too-many-open-files"
+                    "reached max.connections or the file descriptor limit; new connections wait; see docs/troubleshooting.md#too-many-open-files"
                 );
             }
             left.await;

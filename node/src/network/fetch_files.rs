@@ -98,7 +98,7 @@ impl Files {
                 // The core checks whether the segment is lost, or has only been replaced.
                 let _ = self.completions.send(Unreadable::at(plan).event());
             } else {
-                tracing::error!(event = "segment_open_failed", %error, log = plan.log.0, "cannot open a segment; replica is offline; see docs/operations.md#failed-log");
+                tracing::error!(event = "segment_open_failed", %error, log = plan.log.0, "cannot open a segment; replica is offline; see docs/troubleshooting.md#failed-replicas");
                 let _ = self
                     .completions
                     .send(Completion::Log(plan.log, LogEvent::Failed(Fault::Io)));

@@ -52,9 +52,9 @@ pub(crate) struct Asked {
 /// APIs that answer a request of any size with all that the broker knows: Metadata, OffsetFetch, JoinGroup, DescribeGroups,
 /// ListGroups, DescribeAcls, DescribeConfigs, DescribeLogDirs, DescribeClientQuotas, DescribeUserScramCredentials, DescribeProducers,
 /// ListTransactions, ConsumerGroupDescribe, ListConfigResources, DescribeTopicPartitions, ShareGroupDescribe, StreamsGroupHeartbeat,
-/// StreamsGroupDescribe, DescribeShareGroupOffsets and ListShareRecords.
-const TELLS_ALL: [i16; 20] = [
-    3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75, 77, 88, 89, 90, 9004,
+/// StreamsGroupDescribe, DescribeShareGroupOffsets, ListShareRecords and DescribeFindings.
+const TELLS_ALL: [i16; 21] = [
+    3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75, 77, 88, 89, 90, 9004, 9006,
 ];
 
 /// Whether answers of this API take room, or files, from the moment at which the shard makes them.

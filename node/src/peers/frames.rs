@@ -100,7 +100,7 @@ impl Arrivals {
             rejected.insert(from, clock::mono());
             tracing::error!(
                 event = "cluster_id_mismatch", broker = %from, %error,
-                "rejected a node of another cluster; see docs/operations.md#wrong-cluster"
+                "rejected a node of another cluster; see docs/troubleshooting.md#nodes-of-another-cluster"
             );
         }
         // Not a failed login, which would be logged and counted as one.

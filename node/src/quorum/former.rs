@@ -11,6 +11,7 @@ use highwater_core::BrokerId;
 use highwater_core::health::LATER_METADATA;
 use highwater_core::live::{Event, Sign};
 use highwater_core::metadata::Image;
+use highwater_core::wire::Str;
 use highwater_raft::Saved;
 
 use super::journal::{FILE, FOLDER, read_intact, read_intact_file};
@@ -28,6 +29,9 @@ const COMPARED: &str = "former-compared";
 const REPORTED: &str = "former-reported";
 
 const UNKNOWN: &str = "unknown";
+
+const MAX_LINES: usize = 100;
+const MAX_LINE_BYTES: usize = 30_000;
 
 /// How many levels of directories are searched.
 const MAX_DEPTH: usize = 3;
@@ -60,11 +64,7 @@ impl Check {
 
     /// Completes the check in the background, and follows the report until an operator removes it.
     pub(crate) fn watch(mut self, events: Sender<Event>) {
-        let send = move |has_it| {
-            events
-                .send(Event::Found(Sign::LaterMetadata(has_it)))
-                .is_ok()
-        };
+        let send = move |sign| events.send(Event::Found(sign)).is_ok();
         task::spawn(async move {
             loop {
                 let exists = self
@@ -72,7 +72,13 @@ impl Check {
                     .await
                     .ok()
                     .or_else(|| self.findings.first().map(|_| true));
-                if exists.is_some_and(|exists| !send(exists) || !exists) {
+                if exists == Some(true) {
+                    let lines = read_report(&self.data.join(FOLDER)).await;
+                    send(Sign::LaterMetadataReport(summary(
+                        lines.union(&self.findings),
+                    )));
+                }
+                if exists.is_some_and(|exists| !send(Sign::LaterMetadata(exists)) || !exists) {
                     return;
                 }
                 clock::sleep(INTERVAL).await;
@@ -209,10 +215,25 @@ impl Check {
                 folder,
                 configs,
                 objects,
-                "the cluster lacks later metadata, so retention and compaction are suspended; see docs/operations.md#later-metadata"
+                "the cluster lacks later metadata, so retention and compaction are suspended; see docs/troubleshooting.md#suspended-retention-and-compaction"
             );
         }
     }
+}
+
+/// Returns as much of a report as a response can carry, and says so if that is not all.
+fn summary<'a>(mut lines: impl Iterator<Item = &'a String>) -> Vec<Str> {
+    let shorten = |line: &String| match line.trim_end() {
+        line if line.len() <= MAX_LINE_BYTES => line.into(),
+        line => format!(
+            "{} (the file has more)",
+            &line[..line.floor_char_boundary(MAX_LINE_BYTES)]
+        )
+        .into(),
+    };
+    let mut summary = Vec::from_iter(lines.by_ref().take(MAX_LINES).map(shorten));
+    summary.extend(lines.next().map(|_| "(the file has more)".into()));
+    summary
 }
 
 fn line(folder: &str, configs: &str, objects: &str) -> String {

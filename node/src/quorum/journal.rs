@@ -115,7 +115,7 @@ impl Journal {
             |advice: &str| io::Error::new(ErrorKind::InvalidData, format!("{damage}; {advice}"));
         if !others {
             return Err(advice(
-                "restore the file from a backup, or run `highwater recover`; see docs/operations.md#corrupt-metadata-log",
+                "restore the file from a backup, or run `highwater recover`; see docs/troubleshooting.md#corrupt-metadata-log",
             ));
         }
         if disk::exists(&aside).await? {
@@ -391,7 +391,7 @@ fn strange(path: &Path, why: &str) -> io::Error {
 /// There are logs, and nothing says whose they are.
 fn void(path: &Path) -> io::Error {
     let text = format!(
-        "the metadata log {} is missing or unreadable, but partition logs exist: restore it from a backup, or start with an empty data directory; see docs/operations.md#corrupt-metadata-log",
+        "the metadata log {} is missing or unreadable, but partition logs exist: restore it from a backup, or start with an empty data directory; see docs/troubleshooting.md#corrupt-metadata-log",
         path.display()
     );
     io::Error::new(ErrorKind::NotFound, text)

@@ -71,7 +71,7 @@ impl MemberLog {
             tracing::warn!(
                 event = "only_member",
                 cluster = %cluster_id,
-                "this node is the only member of the cluster in its data directory, and does not join that of its bootstrap servers; see docs/operations.md#wrong-cluster"
+                "this node is the only member of the cluster in its data directory, and does not join that of its bootstrap servers; see docs/troubleshooting.md#nodes-of-another-cluster"
             );
         }
         let me = members.iter().find(|member| member.id == self.me);
@@ -80,7 +80,7 @@ impl MemberLog {
             tracing::warn!(
                 event = "controller_not_voter",
                 node = me.id.0,
-                "this node has the controller role but is not a voter; `highwater cluster add-voter` adds it; see docs/operations.md#change-the-voters"
+                "this node has the controller role but is not a voter; `highwater cluster add-voter` adds it; see docs/cluster-changes.md#change-the-voters"
             );
             self.write_meta_properties(&cluster_id, me.directory);
         }
@@ -133,6 +133,6 @@ pub(super) fn log_refusal(why: JoinRefusal) {
     tracing::warn!(
         event = "join_refused",
         reason,
-        "the active controller does not admit this node; retrying; see docs/operations.md#add-a-broker"
+        "the active controller does not admit this node; retrying; see docs/cluster-changes.md#add-a-broker"
     );
 }

@@ -272,7 +272,7 @@ impl Voter {
             self.has_lost_quorum = true;
             tracing::warn!(
                 event = "quorum_lost",
-                "lost the controller quorum: no leader or no majority of voters responds; see docs/operations.md#no-quorum"
+                "lost the controller quorum: no leader or no majority of voters responds; see docs/troubleshooting.md#no-active-controller"
             );
         } else if has_quorum && std::mem::take(&mut self.has_lost_quorum) {
             tracing::info!(
@@ -318,7 +318,7 @@ impl Voter {
                         tracing::error!(
                             event = "nodes_went_back",
                             ?nodes,
-                            "the metadata of these nodes went back in time; see docs/operations.md#some-nodes-went-back-in-time"
+                            "the metadata of these nodes went back in time; see docs/disaster-recovery.md#a-node-ran-on-an-old-copy"
                         );
                     }
                     if let MetaEvent::Role(role) = &event {

@@ -1,7 +1,7 @@
 //! Makes a stopped node the first voter of a recovered cluster, or prepares it to join one.
 //!
 //! A recovered cluster has a new internal id. So no node of the former one can join it by mistake, and it writes to another directory
-//! of the object store. docs/operations.md#recover-a-cluster has the procedure.
+//! of the object store. docs/disaster-recovery.md#the-quorum-is-lost has the procedure.
 
 mod objects;
 
@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use highwater_core::Wall;
+use highwater_core::finding::Cause;
 use highwater_core::metadata::Image;
 use highwater_core::remote::successor_marker;
 use highwater_core::wire::Uuid;
@@ -25,7 +26,7 @@ use crate::config::settings::Settings;
 use crate::io::{clock, disk, entropy};
 use crate::peers::cluster_id::{self, ClusterId};
 use crate::storage::bookmark::{self, Bookmark};
-use crate::storage::unrecovered::Loss;
+use crate::storage::findings::{loss, store_loss};
 use crate::storage::{claim, incarnations};
 use crate::tiering::Inventory;
 
@@ -143,7 +144,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         (id, None)
     } else {
         if is_truncated && image.cluster_id.is_none() {
-            let why = "is corrupt from its first entry on: name a backup with --from";
+            let why = "is corrupt from its first entry on: name an offline copy with --from";
             refuse(&format!("the metadata log in {} {why}", source.display()))?;
         }
         check_founder(settings, options, &image, &source)?;
@@ -179,7 +180,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
                     return Ok(());
                 }
                 refuse(&format!(
-                    "{}; they would be left out, which needs --skip-unknown-objects; see docs/operations.md#recover-a-cluster",
+                    "{}; they would be left out, which needs --skip-unknown-objects; see docs/disaster-recovery.md#the-quorum-is-lost",
                     objects.join("; ")
                 ))
             });
@@ -248,9 +249,11 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         incarnations::forget(data).await?;
     }
     if is_rolled_back {
-        Loss::RolledBack
-            .mark(data, &format!("broker.{}", me.0))
-            .await?;
+        store_loss(
+            data,
+            &loss(&format!("broker.{}", me.0), Cause::OldDirectory),
+        )
+        .await?;
     }
     found.set_aside = replace_metadata(data, id, records.as_deref(), report).await?;
     keep_bookmarks(data, found.set_aside.as_deref()).await?;
@@ -300,7 +303,7 @@ fn check_founder(
     let (former, configured) = (image.public_cluster_id(), settings.config.cluster_id());
     match options.kind {
         _ if former.is_none() => refuse(&format!(
-            "{} has no metadata: recover a node that has it, or name a backup or a former.* directory with --from",
+            "{} has no metadata: recover a node that has it, or name an offline copy or a former.* directory with --from",
             source.display()
         )),
         _ if image.metadata_version() == 0 => {

@@ -110,7 +110,7 @@ impl Shard {
             && self.node.image().excludes_cluster_id(configured)
         {
             return Err(format!(
-                "cluster.id is {configured}, but this node's metadata is that of cluster {}; see docs/operations.md#wrong-cluster",
+                "cluster.id is {configured}, but this node's metadata is that of cluster {}; see docs/troubleshooting.md#nodes-of-another-cluster",
                 self.node.image().public_cluster_id().unwrap_or_default()
             ));
         }

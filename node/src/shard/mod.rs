@@ -233,7 +233,7 @@ impl Shard {
         if self.own.bookmark.is_lacking {
             tracing::error!(
                 event = "metadata_older_than_logs",
-                "this node's logs are newer than the cluster's metadata; see docs/operations.md#some-nodes-went-back-in-time"
+                "this node's logs are newer than the cluster's metadata; see docs/disaster-recovery.md#only-the-metadata-went-back"
             );
             self.handle(CoreEvent::Found(Sign::NewerLogs));
         }

@@ -51,7 +51,7 @@ fn write(notice: &Notice) {
             %broker,
             running = running.as_str(),
             rejected = rejected.as_str(),
-            "rejected a second process with the node.id of a running broker; see docs/operations.md#duplicate-node"
+            "rejected a second process with the node.id of a running broker; see docs/troubleshooting.md#duplicate-node"
         ),
         Notice::InternalTopicWaits {
             topic,
@@ -75,12 +75,12 @@ fn write(notice: &Notice) {
             event = "unclean_election",
             folder = partition.as_str(),
             outcome = outcome.as_str(),
-            "elected a leader outside the ISR, because unclean.leader.election.enable is true; see docs/operations.md#unclean-election"
+            "elected a leader outside the ISR, because unclean.leader.election.enable is true; see docs/troubleshooting.md#offline-partitions"
         ),
         Notice::OutdatedDirectory { broker, .. } => tracing::warn!(
             event = "directory_outdated",
             %broker,
-            "a broker has started on an old copy of its data directory, which counts as a replaced disk; see docs/operations.md#duplicate-node"
+            "a broker has started on an old copy of its data directory, which counts as a replaced disk; see docs/troubleshooting.md#duplicate-node"
         ),
         Notice::WrongStore {
             expected, found, ..
@@ -88,7 +88,7 @@ fn write(notice: &Notice) {
             event = "remote_store_wrong",
             expected = expected.as_str(),
             found = found.as_str(),
-            "this broker's object store is not the cluster's, so it uploads and deletes nothing; see docs/tiered-storage.md#the-wrong-store"
+            "this broker's object store is not the cluster's, so it uploads and deletes nothing; see docs/troubleshooting.md#the-wrong-object-store"
         ),
         Notice::GapHandedOver {
             partition,
@@ -118,7 +118,7 @@ fn write(notice: &Notice) {
             partition = partition.as_str(),
             first_offset = start,
             next_offset = end,
-            "this replica cannot serve these offsets, but serves the later ones; see docs/operations.md#corrupt-log"
+            "this replica cannot serve these offsets, but serves the later ones; see docs/troubleshooting.md#corrupt-replicas"
         ),
         Notice::LogRolledBack {
             partition,
@@ -130,7 +130,7 @@ fn write(notice: &Notice) {
             folder = partition.as_str(),
             leader_end,
             committed_end,
-            "the leader's log went back in time, so acknowledged records may be lost; see docs/operations.md#rolled-back-logs"
+            "the leader's log went back in time, so acknowledged records may be lost; see docs/troubleshooting.md#unrecovered-replicas"
         ),
         Notice::BrokerRolledBack {
             broker, partition, ..
@@ -138,7 +138,7 @@ fn write(notice: &Notice) {
             event = "broker_rolled_back",
             broker = broker.0,
             folder = partition.as_str(),
-            "a broker has restarted with less than it had fsynced, so the partitions that rely on it may have lost records; see docs/operations.md#rolled-back-logs"
+            "a broker has restarted with less than it had fsynced, so the partitions that rely on it may have lost records; see docs/troubleshooting.md#unrecovered-replicas"
         ),
         Notice::OtherHistory { marker, .. } => tracing::warn!(
             event = "remote_store_shared",

@@ -8,12 +8,11 @@ use highwater_core::live::{Effect, Event as CoreEvent, Reply, Response};
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::{Fault, Note, Notice, SegmentOp};
+use highwater_core::{Fault, Note, SegmentOp};
 
 use super::{Shard, now};
 use crate::config::properties;
 use crate::network::response::Answer;
-use crate::storage::unrecovered::Loss;
 use crate::telemetry::events;
 
 /// An outbox up to this capacity is used again.
@@ -174,7 +173,7 @@ impl Shard {
                         folder,
                         fault: Fault::Diverged { .. },
                         ..
-                    } => self.storage.mark_loss(folder, Loss::Diverged),
+                    } => self.storage.store_divergence(folder),
                     _ => {}
                 }
             }
@@ -198,18 +197,13 @@ impl Shard {
                 self.counts.on_log_removed(log);
                 self.storage.quarantine(log, folder);
             }
-            Effect::Notice(notice) => {
-                if let Notice::LogRolledBack { partition, .. } = &notice {
-                    self.storage
-                        .mark_loss(partition.to_string(), Loss::RolledBack);
-                } else if let Notice::BrokerRolledBack { broker, .. } = &notice {
-                    self.storage
-                        .mark_loss(format!("broker.{}", broker.0), Loss::RolledBack);
-                }
-                self.notices.log(notice);
+            Effect::Notice(notice) => self.notices.log(notice),
+            Effect::Report(finding) => self.storage.store(*finding),
+            Effect::Discard(names) => {
+                (names.iter()).for_each(|name| self.storage.discard(name.to_string()))
             }
             Effect::Exit => {
-                let why = "another process has registered with this node.id, so this one stops; see docs/operations.md#duplicate-node";
+                let why = "another process has registered with this node.id, so this one stops; see docs/troubleshooting.md#duplicate-node";
                 return Err(why.to_owned());
             }
         }

@@ -48,7 +48,7 @@ impl DataDirectory {
     pub(super) fn suspend(&mut self, id: LogId, error: &io::Error) {
         // The logs share the cause, so only the first one logs it.
         if self.suspended.is_empty() {
-            tracing::warn!(event = "write_resources_exhausted", %error, "out of disk space or file descriptors; rejecting writes; see docs/operations.md#disk-full");
+            tracing::warn!(event = "write_resources_exhausted", %error, "out of disk space or file descriptors; rejecting writes; see docs/troubleshooting.md#disk-full");
             let (path, needed) = (self.path.clone(), self.free_space.needed_to_resume());
             let completions = self.completions.clone();
             self.background.spawn(async move {

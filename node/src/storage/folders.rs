@@ -257,16 +257,16 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
     match owner {
         Owner::Topic(_) => {
             let aside = aside(data, name, STRAY);
-            tracing::warn!(event = "foreign_directory_quarantined", folder = %folder.display(), aside = %aside.display(), "directory belongs to another topic id; quarantining it; see docs/operations.md#quarantined-directories");
+            tracing::warn!(event = "foreign_directory_quarantined", folder = %folder.display(), aside = %aside.display(), "directory belongs to another topic id; quarantining it; see docs/troubleshooting.md#quarantined-copies");
             rename_directory(&folder, &aside).await?;
         }
         Owner::Unknown => {
-            tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the topic id file is corrupt, or names another partition; replica is offline; see docs/operations.md#failed-log");
+            tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the topic id file is corrupt, or names another partition; replica is offline; see docs/troubleshooting.md#failed-replicas");
             return Ok(false);
         }
         Owner::Nobody => {
             if disk::exists(&folder).await? && !segment_files(&folder).await?.is_empty() {
-                tracing::error!(event = "topic_id_file_missing", folder = %folder.display(), missing = TOPIC_FILE, "the topic id file is missing; replica is offline; see docs/operations.md#failed-log");
+                tracing::error!(event = "topic_id_file_missing", folder = %folder.display(), missing = TOPIC_FILE, "the topic id file is missing; replica is offline; see docs/troubleshooting.md#failed-replicas");
                 return Ok(false);
             }
         }
@@ -289,7 +289,7 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
             event = "log_directory_missing",
             folder = %folder.display(),
             note = %note.display(),
-            "the partition's directory is missing; replica is offline; see docs/operations.md#corrupt-log"
+            "the partition's directory is missing; replica is offline; see docs/troubleshooting.md#corrupt-replicas"
         );
         return Ok(false);
     }
@@ -372,7 +372,7 @@ pub(super) async fn remove_renamed(data: &Path, name: &str) -> io::Result<()> {
 }
 
 /// Removes a folder of the log of this name, so that a start finishes what a crash has left of it.
-async fn discard(data: &Path, name: &str, folder: &Path) -> io::Result<()> {
+pub(super) async fn discard(data: &Path, name: &str, folder: &Path) -> io::Result<()> {
     let gone = aside(data, name, DELETED);
     if !rename_or_remove(folder, &gone).await? {
         return Ok(());
@@ -426,7 +426,7 @@ pub(super) async fn set_aside(
     if disk::exists(&folder).await? {
         rename_directory(&folder, &aside).await?;
         disk::sync_dir(data).await?;
-        tracing::warn!(event = "log_quarantined", aside = %aside.display(), "quarantined the directory of a failed replica; see docs/operations.md#quarantined-directories");
+        tracing::warn!(event = "log_quarantined", aside = %aside.display(), "quarantined the directory of a failed replica; see docs/troubleshooting.md#quarantined-copies");
     }
     Ok(())
 }
@@ -445,7 +445,7 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
     let aside = aside(data, name, STRAY);
     rename_directory(&folder, &aside).await?;
     disk::sync_dir(data).await?;
-    tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "the metadata has no replica for this directory; quarantined it; see docs/operations.md#quarantined-directories");
+    tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "the metadata has no replica for this directory; quarantined it; see docs/troubleshooting.md#quarantined-copies");
     Ok(())
 }
 

@@ -7,10 +7,11 @@ use std::io::{self, IoSlice};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
+use highwater_core::finding::Cause;
 use highwater_core::metadata::Image;
 use highwater_core::records::crc;
 
-use super::unrecovered::Loss;
+use super::findings::{loss, store_loss};
 use crate::io::disk::{self, File, Open};
 
 const FILE: &str = "highwater.bookmark";
@@ -67,9 +68,9 @@ impl History {
             tracing::error!(
                 event = "log_history_unknown",
                 folder,
-                "the log was written under metadata that the cluster lacks, so its replicas may differ; see docs/operations.md#rolled-back-logs"
+                "the log was written under metadata that the cluster lacks, so its replicas may differ; see docs/troubleshooting.md#unrecovered-replicas"
             );
-            Loss::RolledBack.mark(data, folder).await?;
+            store_loss(data, &loss(folder, Cause::OtherHistory)).await?;
         }
         self.record(&directory).await;
         Ok(())

@@ -115,7 +115,7 @@ impl Storage {
         if let Some(lack) = lack(&error) {
             return self.suspend(id, lack, error);
         }
-        tracing::error!(event = "log_operation_failed", %error, log = id.0, "file operation failed; replica is offline; see docs/operations.md#failed-log");
+        tracing::error!(event = "log_operation_failed", %error, log = id.0, "file operation failed; replica is offline; see docs/troubleshooting.md#failed-replicas");
         self.close(id);
         Some(LogEvent::Failed(Fault::Io))
     }

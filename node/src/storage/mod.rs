@@ -22,6 +22,7 @@ pub(crate) mod data_format;
 mod directory;
 mod exhaustion;
 mod files;
+pub(crate) mod findings;
 mod folders;
 mod free_space;
 mod history;
@@ -52,7 +53,7 @@ pub(crate) mod tests;
 mod trim;
 mod trimmed;
 mod txn_index;
-pub(crate) mod unrecovered;
+mod unrecovered;
 mod verified;
 mod write;
 mod write_behind;
@@ -198,9 +199,19 @@ impl Storage {
         self.opener.finish_startup(former_bookmarks);
     }
 
-    /// Records for the health check that a log's partition may have lost records. Later work on its directory waits for that.
-    pub(crate) fn mark_loss(&self, name: String, loss: unrecovered::Loss) {
-        self.opener.mark_loss(name, loss);
+    /// Stores a finding for the health check. Later work on its log's directory waits for that.
+    pub(crate) fn store(&self, finding: highwater_core::finding::Finding) {
+        self.opener.store(finding);
+    }
+
+    /// Records that a log has committed records which its leader lacks.
+    pub(crate) fn store_divergence(&self, folder: String) {
+        self.opener.store_divergence(folder);
+    }
+
+    /// Deletes a report or a quarantined directory.
+    pub(crate) fn discard(&self, name: String) {
+        self.opener.discard(name);
     }
 
     pub(crate) fn set_compaction_key_bytes(&mut self, bytes: usize) {

@@ -1,11 +1,14 @@
 //! Opens, truncates, quarantines and removes the directories of logs, in the background and in order for each directory.
 
+mod reports;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use highwater_core::finding::{Finding, Kind};
 use highwater_core::mutant;
 use highwater_core::probe;
 use highwater_core::recovery::{Recovered, beginning_at};
@@ -28,7 +31,7 @@ use super::recover::{Opened, OpenedFolder, begin_anew, recover};
 use super::removal::Removal;
 use super::sync_state::Fsync;
 use super::table::{Ticket, Truncation};
-use super::unrecovered::{self, Loss, Quarantine};
+use super::unrecovered::{self, Quarantine};
 use super::{Completion, compact};
 use crate::io::{clock, disk, task};
 use crate::runtime::{Pool, Sender};
@@ -204,7 +207,10 @@ impl Opener {
                 let is_unmarked =
                     end > 0 && Box::pin(history.check(&data, &directory)).await.is_err();
                 if checked.is_err() || is_unmarked || log.lacks_marker {
-                    let _ = watcher.send(Quarantine::Unmarked(directory.clone()));
+                    let _ = watcher.send(Quarantine::Unstored(Finding::new(
+                        Kind::RolledBack,
+                        &*directory,
+                    )));
                 }
             }
             let _ = completions.send(Completion::Opened(id, ticket, or_fault(opened, &directory)));
@@ -264,22 +270,6 @@ impl Opener {
             finish_writes(&data.join(&folder), former, &checkpoints).await;
             quarantine_stray(&data, &folder).await;
             let _ = watcher.send(Quarantine::Other);
-        });
-    }
-
-    pub(super) fn mark_loss(&self, folder: String, loss: Loss) {
-        let (data, mut turn) = (self.data.clone(), self.turns.next(&folder));
-        let watcher = self.quarantines.clone();
-        self.works.spawn(async move {
-            turn.come().await;
-            let _ = watcher.send(match (loss.mark(&data, &folder).await, loss) {
-                (Ok(()), _) => Quarantine::Other,
-                (Err(_), Loss::RolledBack) => Quarantine::Unmarked(folder),
-                (Err(error), Loss::Diverged) => {
-                    tracing::warn!(event = "divergence_write_failed", folder, %error, "failed to record that this log has diverged, so the health check may miss that once it is quarantined");
-                    Quarantine::Other
-                }
-            });
         });
     }
 
@@ -471,7 +461,7 @@ where
 
 fn or_fault(opened: io::Result<Opened>, folder: &str) -> Opened {
     opened.unwrap_or_else(|error| {
-        tracing::error!(event = "log_open_failed", folder, %error, "failed to open a log; replica is offline; see docs/operations.md#failed-log");
+        tracing::error!(event = "log_open_failed", folder, %error, "failed to open a log; replica is offline; see docs/troubleshooting.md#failed-replicas");
         Err(Fault::Io)
     })
 }

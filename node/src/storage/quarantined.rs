@@ -1,15 +1,17 @@
-//! Finds the last committed record in a quarantined directory, which the health check then looks for on the partition's leader.
+//! Reads a quarantined directory: its size, its cause, and the records that the health check then looks for on the partition's leader.
 
 use std::io;
 use std::path::Path;
 
-use highwater_core::Offset;
-use highwater_core::live::QuarantinedLog;
+use highwater_core::finding::Cause;
+use highwater_core::live::{QuarantinedCopy, QuarantinedLog, StoredRecord};
 use highwater_core::records::{Header, check_stored};
+use highwater_core::{Offset, recovery};
 
 use super::bookmark::Bookmark;
-use super::checkpoint::read_mark;
-use super::folders::{DAMAGED, Owner, owner, partition_number, recorded_partition};
+use super::checkpoint::{self, read_mark};
+use super::findings::read_cause;
+use super::folders::{DAMAGED, Owner, STRAY, owner, partition_number, recorded_partition};
 use super::recover::segment_files;
 use super::resync::Headers;
 use crate::io::disk::{self, File, Open};
@@ -27,20 +29,29 @@ const MAX_CHECKED_BYTES: u32 = 16 << 20;
 pub(super) async fn read_copies(
     data: &Path,
     path: &str,
-    found: &mut Vec<(String, QuarantinedLog)>,
+    found: &mut Vec<(String, QuarantinedCopy)>,
 ) {
     let mut pending = vec![path.to_owned()];
     while let Some(path) = pending.pop().filter(|_| found.len() < MAX_COPIES) {
         // A log with such a name is in use, or is to be quarantined.
         let is_replica = !path.contains('/') && partition_number(&path).is_some();
-        if !is_replica && let Ok(Some(mut log)) = read(data, &path).await {
-            // These separate the fields of a report.
-            log.name = path.replace([',', ':', '@'], "?").into();
+        if !is_replica
+            && let Ok(Some(mut log)) = read_log(data, &path).await
+            && log.has_committed_records()
+        {
             log.bookmarks = Some(match path.rsplit_once('/') {
                 Some((parent, _)) => Bookmark::read(&data.join(parent)).await.earlier,
                 None => Vec::new(),
             });
-            found.push((path, log));
+            let copy = QuarantinedCopy {
+                // These separate the fields of a report.
+                name: path.replace([',', ':', '@'], "?").into(),
+                cause: Some(Cause::OperatorCopy),
+                bytes: size(&data.join(&path)).await,
+                is_unrecovered: false,
+                log: Some(log),
+            };
+            found.push((path, copy));
         } else if path.split('/').count() < MAX_DEPTH {
             let entries = disk::list(&data.join(&path)).await.unwrap_or_default();
             let directories = entries.into_iter().filter(|entry| entry.dir);
@@ -49,43 +60,67 @@ pub(super) async fn read_copies(
     }
 }
 
-/// Reads `TOPIC-N-damaged`, `TOPIC-N.ID-SUFFIX` or a copy of a log. Returns `None` if it shows no committed record.
-pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>> {
+/// Reads `TOPIC-N-damaged` or `TOPIC-N.ID-SUFFIX`. One that cannot be read is unrecovered, unless that is why it was quarantined.
+pub(super) async fn read(data: &Path, name: &str) -> QuarantinedCopy {
+    let (directory, log) = (data.join(name), read_log(data, name).await);
+    QuarantinedCopy {
+        name: name.into(),
+        // A broker that starts quarantines a stray directory without the core, which names the other causes.
+        cause: (read_cause(&directory).await)
+            .or(name.ends_with(STRAY).then_some(Cause::NotInMetadata)),
+        bytes: size(&directory).await,
+        is_unrecovered: log.is_err() && !name.ends_with(DAMAGED),
+        log: log.unwrap_or_default(),
+    }
+}
+
+async fn size(directory: &Path) -> u64 {
+    let entries = disk::list(directory).await.unwrap_or_default();
+    entries
+        .iter()
+        .filter(|entry| !entry.dir)
+        .map(|entry| entry.len)
+        .sum()
+}
+
+/// Returns `None` if the directory does not say which partition it is of.
+async fn read_log(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>> {
     let directory = data.join(name);
     let log = (name.strip_suffix(DAMAGED)).or_else(|| Some(name.rsplit_once('.')?.0));
     let named = [log, Some(name)]
         .into_iter()
         .find_map(|log| log?.rsplit_once('-')?.1.parse().ok());
     let partition = recorded_partition(&directory).await.or(named);
-    let (Some(partition), Owner::Topic(topic_id), Some(committed)) = (
-        partition,
-        owner(&directory).await?,
-        read_mark(&directory).await?,
-    ) else {
+    let (Some(partition), Owner::Topic(topic_id)) = (partition, owner(&directory).await?) else {
         return Ok(None);
     };
-    let last = last_batch_below(&directory, committed).await?;
-    let (offset, epoch) = last.map_or((-1, -1), |last| {
-        (last.header.last_offset(), last.header.leader_epoch)
-    });
-    let crc = last
-        .filter(|last| last.is_original)
-        .map(|last| last.header.crc);
-    let own_bookmark = super::history::read(&directory).await;
-    let missing_end = (name.ends_with(DAMAGED) && offset + 1 < committed).then_some(committed);
-    Ok(
-        (offset >= 0 || missing_end.is_some()).then(|| QuarantinedLog {
-            name: name.into(),
-            topic_id,
-            partition,
-            offset,
-            epoch,
-            missing_end,
-            crc,
-            bookmarks: None,
-            own_bookmark,
-        }),
-    )
+    let commit_point = read_mark(&directory).await?.unwrap_or(0);
+    let last = last_batch_below(&directory, Offset::MAX).await?;
+    let committed = match last {
+        Some(last) if last.header.end_offset() > commit_point => {
+            last_batch_below(&directory, commit_point).await?
+        }
+        last => last,
+    };
+    let committed_end = committed.map_or(0, |batch| batch.header.end_offset());
+    let segments = segment_files(&directory).await?;
+    let oldest = segments.iter().map(|segment| segment.id.base).min();
+    let checkpoint = disk::read_file(&directory.join(checkpoint::FILE))
+        .await
+        .ok();
+    Ok(Some(QuarantinedLog {
+        topic_id,
+        partition,
+        first: oldest
+            .max(checkpoint.and_then(recovery::log_start))
+            .unwrap_or(0),
+        last: last.map(StoredBatch::last_record),
+        committed: committed.map(StoredBatch::last_record),
+        missing_end: (name.ends_with(DAMAGED) && committed_end < commit_point)
+            .then_some(commit_point),
+        bookmarks: None,
+        own_bookmark: super::history::read(&directory).await,
+    }))
 }
 
 /// Returns true if the `longer` log has other records in place of the `shorter` one's last committed batch.
@@ -112,6 +147,16 @@ struct StoredBatch {
     header: Header,
     /// It is neither corrupt nor compacted, so it is the same in every replica.
     is_original: bool,
+}
+
+impl StoredBatch {
+    fn last_record(self) -> StoredRecord {
+        StoredRecord {
+            offset: self.header.last_offset(),
+            epoch: self.header.leader_epoch,
+            crc: self.is_original.then_some(self.header.crc),
+        }
+    }
 }
 
 async fn last_batch_below(directory: &Path, end: Offset) -> io::Result<Option<StoredBatch>> {

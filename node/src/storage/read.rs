@@ -96,7 +96,7 @@ impl Storage {
                     return;
                 }
                 Err(error) => {
-                    tracing::error!(event = "log_read_failed", %error, log = id.0, "failed to read a log; see docs/operations.md#failed-log");
+                    tracing::error!(event = "log_read_failed", %error, log = id.0, "failed to read a log; see docs/troubleshooting.md#failed-replicas");
                     Completion::Log(id, LogEvent::Failed(Fault::Io))
                 }
             };

@@ -6,15 +6,16 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Buf;
+use highwater_core::finding::Cause;
 use highwater_core::recovery::Recovered;
 use highwater_core::wire::Uuid;
 use highwater_core::{Epoch, Offset};
 
 use super::checkpoint::{read_checked, write_checked};
+use super::findings::{loss, store_loss};
 use super::folders::{Owner, held, owner};
 use super::history::History;
 use super::log_files::LogFiles;
-use super::unrecovered::Loss;
 use crate::io::disk::{File, Open};
 
 /// The offset below which a log is committed and fsynced.
@@ -92,7 +93,7 @@ pub(super) async fn check(
             .at(last)
             .is_some_and(|epoch| Some(epoch) < committed.epoch)
     {
-        report(data, name, end, committed.offset).await?;
+        report(data, name, Cause::BehindCommitPoint, end, committed.offset).await?;
         lower(&data.join(name), end.min(last)).await;
     }
     Ok(())
@@ -102,18 +103,24 @@ pub(super) async fn check(
 /// points. A power loss just after a segment was rolled looks the same. Fails if the marker could not be written.
 pub(super) async fn on_gap(directory: &Path, end: Offset, next: Offset) -> io::Result<()> {
     let (data, name) = split(directory).ok_or(io::ErrorKind::InvalidFilename)?;
-    report(data, name, end, next).await
+    report(data, name, Cause::SegmentGap, end, next).await
 }
 
-async fn report(data: &Path, folder: &str, end: Offset, former_end: Offset) -> io::Result<()> {
+async fn report(
+    data: &Path,
+    folder: &str,
+    cause: Cause,
+    end: Offset,
+    former_end: Offset,
+) -> io::Result<()> {
     tracing::error!(
         event = "log_directory_outdated",
         folder,
         end,
         former_end,
-        "the partition's log lacks records that it has had, as on an old copy; see docs/operations.md#rolled-back-logs"
+        "the partition's log lacks records that it has had, as on an old copy; see docs/troubleshooting.md#unrecovered-replicas"
     );
-    Loss::RolledBack.mark(data, folder).await
+    store_loss(data, &loss(folder, cause).at(end..former_end)).await
 }
 
 async fn held_file(directory: &Path) -> Option<PathBuf> {

@@ -6,13 +6,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
+use highwater_core::finding::Cause;
 use highwater_core::wire::Uuid;
 use highwater_core::{LogId, Offset, SegmentId};
 
 use super::Storage;
+use super::findings::{loss, store_loss};
 use super::log_files::LogFiles;
 use super::rollback::split;
-use super::unrecovered::Loss;
 use crate::io::{disk, entropy};
 
 const DIRECTORY: &str = "highwater.trimmed";
@@ -37,14 +38,14 @@ pub(super) async fn keep(files: &LogFiles) {
     }
     // The shard writes this report too, and handles a failure, but possibly after the trim has removed the evidence.
     if let Some((data, name)) = split(&files.directory) {
-        _ = Loss::RolledBack.mark(data, name).await;
+        _ = store_loss(data, &loss(name, Cause::BelowLogStart)).await;
     }
     match link(&files.directory, below).await {
         Ok(kept) => {
-            tracing::warn!(event = "segments_kept", directory = %kept.display(), below, "kept the records below the log start; see docs/operations.md#rolled-back-logs")
+            tracing::warn!(event = "segments_kept", directory = %kept.display(), below, "kept the records below the log start; see docs/troubleshooting.md#unrecovered-replicas")
         }
         Err(error) => {
-            tracing::error!(event = "segments_not_kept", %error, below, "failed to keep the records below the log start; see docs/operations.md#rolled-back-logs")
+            tracing::error!(event = "segments_not_kept", %error, below, "failed to keep the records below the log start; see docs/troubleshooting.md#unrecovered-replicas")
         }
     }
     // A later request stays for the next checkpoint.

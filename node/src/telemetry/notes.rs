@@ -37,7 +37,7 @@ pub(crate) fn write(event: NodeEvent<'_>) {
         NodeEvent::MetadataLogSuspended(error) => warn!(
             event = "metadata_log_suspended",
             %error,
-            "cannot write the metadata log; this voter acknowledges no metadata changes; see docs/operations.md#disk-full"
+            "cannot write the metadata log; this voter acknowledges no metadata changes; see docs/troubleshooting.md#disk-full"
         ),
         NodeEvent::MetadataLogResumed => info!(
             event = "metadata_log_resumed",
@@ -97,7 +97,7 @@ fn write_note(note: &Note) {
             error!(
                 event = "log_io_failed",
                 folder,
-                "I/O error or missing files; replica is offline until the node restarts; see docs/operations.md#failed-log"
+                "I/O error or missing files; replica is offline until the node restarts; see docs/troubleshooting.md#failed-replicas"
             );
         }
         Note::LogFailed {
@@ -110,7 +110,7 @@ fn write_note(note: &Note) {
                 folder,
                 segment,
                 position,
-                "fsynced data is corrupt or missing; replica is offline; no action is needed if another replica is in sync, otherwise see docs/operations.md#corrupt-log"
+                "fsynced data is corrupt or missing; replica is offline; no action is needed if another replica is in sync, otherwise see docs/troubleshooting.md#corrupt-replicas"
             );
         }
         Note::LogFailed {
@@ -123,7 +123,7 @@ fn write_note(note: &Note) {
                 folder,
                 epoch,
                 known,
-                "log has a leader epoch that is newer than the metadata; replica is offline; see docs/operations.md#failed-log"
+                "log has a leader epoch that is newer than the metadata; replica is offline; see docs/troubleshooting.md#failed-replicas"
             );
         }
         Note::LogFailed {
@@ -142,7 +142,7 @@ fn write_note(note: &Note) {
                 epoch,
                 leader_end,
                 hw,
-                "the leader lacks committed records that this replica has; keeping this replica unchanged and offline; see docs/operations.md#failed-log"
+                "the leader lacks committed records that this replica has; keeping this replica unchanged and offline; see docs/troubleshooting.md#failed-replicas"
             );
         }
         Note::LogFailed {
@@ -155,7 +155,7 @@ fn write_note(note: &Note) {
                 folder,
                 leader_end,
                 end,
-                "an unclean election chose a shorter log, the leader has lost records or has another batch at leader_end, or the logs start at different offsets after a recovery or a restore; quarantining this replica and copying the log from the leader; see docs/operations.md#quarantined-directories"
+                "an unclean election chose a shorter log, the leader has lost records or has another batch at leader_end, or the logs start at different offsets after a recovery or a restore; quarantining this replica and copying the log from the leader; see docs/troubleshooting.md#quarantined-copies"
             );
         }
         Note::CopyRestarted { folder, end } => info!(
@@ -173,7 +173,7 @@ fn write_note(note: &Note) {
             folder,
             %leader,
             offset,
-            "received a corrupt batch from the leader; replication is stuck at this offset; see docs/operations.md#corrupt-log"
+            "received a corrupt batch from the leader; replication is stuck at this offset; see docs/troubleshooting.md#corrupt-replicas"
         ),
         Note::CoordinatorLoads { folder } => {
             tracing::debug!(
@@ -186,7 +186,7 @@ fn write_note(note: &Note) {
             event = "follower_awaited",
             folder,
             %follower,
-            "all replicas crashed; waiting for a follower's log end offset before serving clients; see docs/operations.md#offline-partition"
+            "all replicas crashed; waiting for a follower's log end offset before serving clients; see docs/troubleshooting.md#offline-partitions"
         ),
         Note::LogShorter {
             folder,
@@ -210,7 +210,7 @@ fn write_note(note: &Note) {
             folder,
             segment,
             position,
-            "segment is corrupt or unreadable; see docs/operations.md#corrupt-log"
+            "segment is corrupt or unreadable; see docs/troubleshooting.md#corrupt-replicas"
         ),
         Note::LogFailed {
             folder,
@@ -227,7 +227,7 @@ fn write_note(note: &Note) {
         Note::DiskHangs { logs } => warn!(
             event = "fsync_stalled",
             logs,
-            "fsync exceeded log.flush.timeout.ms; rejecting writes and resigning leadership; see docs/operations.md#slow-disk"
+            "fsync exceeded log.flush.timeout.ms; rejecting writes and resigning leadership; see docs/troubleshooting.md#slow-disk"
         ),
         Note::DiskGoesOn => info!(
             event = "fsync_resumed",
@@ -264,7 +264,7 @@ fn write_note(note: &Note) {
         Note::DataLost { broker } => error!(
             event = "broker_data_lost",
             %broker,
-            "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline, or start empty if they have no other replica; see docs/operations.md#replace-a-disk"
+            "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline, or start empty if they have no other replica; see docs/cluster-changes.md#replace-a-disk"
         ),
         Note::RegistrationRefused { code } => warn!(
             event = "registration_rejected",
@@ -440,7 +440,7 @@ fn write_note(note: &Note) {
             cause = error.cause.name(),
             partition = folder,
             error = error.message,
-            "an object store operation failed; see docs/tiered-storage.md#failures"
+            "an object store operation failed; see docs/troubleshooting.md#a-failing-object-store"
         ),
         Note::CommandRefused { proposal } => warn!(
             event = "metadata_command_stale",
@@ -460,14 +460,14 @@ fn newcomer(news: &Newcomer) {
         Newcomer::Waits { silent, .. } if !silent.is_empty() => warn!(
             event = "voter_awaits_peers",
             silent = ?Vec::from_iter(silent.iter().map(|id| id.0)),
-            "waiting for voters: a node without a metadata log needs all other voters to be up; start the listed voters; see docs/operations.md#no-quorum"
+            "waiting for voters: a node without a metadata log needs all other voters to be up; start the listed voters; see docs/troubleshooting.md#no-active-controller"
         ),
         Newcomer::Waits { most, .. } => {
             let holder = most.map(|(voter, _)| voter.0);
             error!(
                 event = "quorum_logs_lost",
                 holder,
-                "a majority of the voters has lost the metadata log; cannot elect a controller; see docs/operations.md#no-quorum"
+                "a majority of the voters has lost the metadata log; cannot elect a controller; see docs/troubleshooting.md#no-active-controller"
             );
         }
     }
@@ -476,10 +476,10 @@ fn newcomer(news: &Newcomer) {
 /// What a log lacks, and what helps.
 fn what(lack: Lack) -> &'static str {
     match lack {
-        Lack::Room => "disk space (ENOSPC); see docs/operations.md#disk-full",
+        Lack::Room => "disk space (ENOSPC); see docs/troubleshooting.md#disk-full",
         Lack::Descriptors => {
-            "file descriptors (EMFILE); see docs/operations.md#too-many-open-files"
+            "file descriptors (EMFILE); see docs/troubleshooting.md#too-many-open-files"
         }
-        Lack::Sync => "fsync is stalled; see docs/operations.md#slow-disk",
+        Lack::Sync => "fsync is stalled; see docs/troubleshooting.md#slow-disk",
     }
 }

@@ -1,7 +1,7 @@
 //! Records which objects `highwater recover` has seen, so that those which reach the store later fail the health check.
 //!
 //! That happens if the store was still being copied, or the former cluster was still running. A store without an inventory is one that the
-//! recovery has not seen, so all of its objects count. docs/tiered-storage.md has the format.
+//! recovery has not seen, so all of its objects count. docs/internals/tiering.md has the format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};

@@ -137,7 +137,7 @@ impl Remote {
             tracing::error!(
                 event = "remote_objects_unrecovered",
                 directory,
-                "the store has objects that the recovery has not seen; see docs/operations.md#unrecovered-objects"
+                "the store has objects that the recovery has not seen; see docs/troubleshooting.md#unrecovered-objects"
             );
         }
     }

@@ -63,7 +63,7 @@ impl Forks {
 pub(super) fn went_back(witness: BrokerId) -> String {
     format!(
         "this node's metadata went back in time, as after a restore from an old copy: node {witness} has evidence of later \
-         changes. Keep all data directories, and see docs/operations.md#some-nodes-went-back-in-time"
+         changes. Keep all data directories, and see docs/disaster-recovery.md#a-node-ran-on-an-old-copy"
     )
 }
 

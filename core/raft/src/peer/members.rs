@@ -34,7 +34,7 @@ impl Running {
             && self.config.voters.iter().any(|id| *id != self.me);
         if is_broker_only || names_others {
             return Err("this node is the only voter of the cluster in its data directory, but its settings name other controllers: \
-                 use an empty directory to join them, or see docs/operations.md#grow-a-single-node".to_owned());
+                 use an empty directory to join them, or see docs/cluster-changes.md#grow-a-single-node".to_owned());
         }
         Ok(())
     }

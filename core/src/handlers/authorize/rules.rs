@@ -79,6 +79,8 @@ rules! {
         DeleteShareGroupOffsets: share::delete_offsets;
         ListShareRecords: share::list_records;
         MirrorAppend: cluster(Alter);
+        DescribeFindings: cluster(DescribeConfigs);
+        DiscardFindings: cluster(Alter);
         Produce: data::produce;
         ListOffsets: data::list_offsets;
         AddPartitionsToTxn: transactions::add_partitions_to_txn;

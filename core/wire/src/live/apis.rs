@@ -782,4 +782,20 @@ pub const APIS: &[ApiSpec] = &[
         flexible_from: Some(0),
         unstable_latest: false,
     },
+    ApiSpec {
+        key: 9006,
+        name: "DescribeFindings",
+        min: 0,
+        max: 0,
+        flexible_from: Some(0),
+        unstable_latest: false,
+    },
+    ApiSpec {
+        key: 9007,
+        name: "DiscardFindings",
+        min: 0,
+        max: 0,
+        flexible_from: Some(0),
+        unstable_latest: false,
+    },
 ];

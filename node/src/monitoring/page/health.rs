@@ -55,6 +55,16 @@ impl Page {
         ] {
             gauge(to, name, help, value)?;
         }
+        let (counts, quarantined_bytes) = &self.findings;
+        let help = "What this node knows to be wrong, by kind. `highwater cluster health` has the details and the remedy.";
+        let counts = counts
+            .iter()
+            .map(|(kind, count)| ([("kind", kind.name())], *count));
+        gauges(to, "highwater_findings", help, counts)?;
+        if let Some(bytes) = *quarantined_bytes {
+            let help = "Bytes of the quarantined directories, which retention does not delete.";
+            gauge(to, "highwater_quarantined_bytes", help, bytes)?;
+        }
         let help = "This broker's defaults for durability and retention, as labels. They should be equal on all brokers.";
         let defaults = self
             .defaults

@@ -73,15 +73,15 @@ pub(super) async fn left_out(
     let contested = contested.map(|Contested { fork, partitions }| {
         let own = fork.own_markers.iter().map(|key| format!("{key} (this metadata's)"));
         format!(
-            "the unlisted objects of {} may be of another history than the replicas, because the store has the markers {} \
-             (see docs/operations.md#two-histories-in-the-store)",
+            "the unlisted objects of {} may be of another history than the replicas, because the store has the history markers {} \
+             (see docs/internals/recovery.md#two-histories-in-the-store)",
             partitions.join(", "),
             Vec::from_iter(own.chain(fork.other_markers)).join(", ")
         )
     });
     let late = (!late.is_empty()).then(|| {
         let directories = late.join(", ");
-        format!("an earlier recovery has not seen the objects in {directories} (see docs/operations.md#unrecovered-objects)")
+        format!("an earlier recovery has not seen the objects in {directories} (see docs/troubleshooting.md#unrecovered-objects)")
     });
     Ok(contested
         .into_iter()

@@ -164,7 +164,7 @@ async fn write(directory: &Path, entries: &[SegmentEntries]) -> io::Result<()> {
             continue;
         }
         if is_stale(directory, entries).await? {
-            tracing::warn!(event = "write_journal_stale", directory = %directory.display(), "the journal is older than this log, and is not replayed into it; see docs/operations.md#move-a-data-directory");
+            tracing::warn!(event = "write_journal_stale", directory = %directory.display(), "the journal is older than this log, and is not replayed into it; see docs/cluster-changes.md#move-a-data-directory");
             // The journal's other file may have further entries with this id.
             disk::remove_file(&id_file).await?;
             continue;

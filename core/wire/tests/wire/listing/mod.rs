@@ -109,6 +109,8 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<live::DescribeConfigsResponse>();
     visit.visit::<live::DescribeDelegationTokenRequest>();
     visit.visit::<live::DescribeDelegationTokenResponse>();
+    visit.visit::<live::DescribeFindingsRequest>();
+    visit.visit::<live::DescribeFindingsResponse>();
     visit.visit::<live::DescribeGroupsRequest>();
     visit.visit::<live::DescribeGroupsResponse>();
     visit.visit::<live::DescribeLogDirsRequest>();
@@ -125,6 +127,8 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<live::DescribeTransactionsResponse>();
     visit.visit::<live::DescribeUserScramCredentialsRequest>();
     visit.visit::<live::DescribeUserScramCredentialsResponse>();
+    visit.visit::<live::DiscardFindingsRequest>();
+    visit.visit::<live::DiscardFindingsResponse>();
     visit.visit::<live::ElectLeadersRequest>();
     visit.visit::<live::ElectLeadersResponse>();
     visit.visit::<live::ElectedEndRecord>();

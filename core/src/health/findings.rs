@@ -1,0 +1,102 @@
+//! Lists what this node knows to be wrong. The API, the frozen reports and the metrics all read it here.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use super::{copies, lost_replicas, short_internal_topics};
+use crate::config::NodeConfig;
+use crate::finding::{Finding, Kind};
+use crate::image::Image;
+use crate::replica::{Partition, Replicas, State, Tiering};
+use crate::turn::{Evidence, Turn};
+
+/// The state in which a node has findings.
+#[derive(Clone, Copy)]
+pub(crate) struct Findings<'a> {
+    pub(crate) image: &'a Image,
+    pub(crate) config: &'a NodeConfig,
+    pub(crate) evidence: &'a Evidence,
+    pub(crate) replicas: &'a Replicas,
+}
+
+impl<'a> Findings<'a> {
+    pub(crate) fn new(turn: &'a Turn<'_>, replicas: &'a Replicas) -> Self {
+        Self {
+            image: turn.image,
+            config: turn.config,
+            evidence: turn.evidence,
+            replicas,
+        }
+    }
+
+    /// Returns the findings of one kind.
+    pub(crate) fn of(self, kind: Kind) -> Vec<Finding> {
+        let Self {
+            image,
+            config,
+            evidence,
+            replicas,
+        } = self;
+        let (table, tiering, me) = (replicas.table(), replicas.tiering(), config.broker);
+        let (own, relayed) = (&evidence.own, &evidence.relayed);
+        let of_me = |applies: bool| nodes(kind, applies.then_some(me.0));
+        match kind {
+            Kind::WentBack => {
+                let others = own.went_back.iter().chain(&relayed.went_back).copied();
+                nodes(kind, others.chain(evidence.has_newer_logs.then_some(me.0)))
+            }
+            Kind::LaterMetadata => nodes(
+                kind,
+                evidence.later_metadata_nodes(image, me).map(|id| id.0),
+            ),
+            Kind::ForeignNode => nodes(kind, own.foreign.iter().chain(&relayed.foreign).copied()),
+            Kind::RolledBack => evidence.losses.clone(),
+            Kind::UnrecoveredCopy | Kind::Quarantined => (evidence.copies.iter())
+                .filter(|copy| kind == Kind::Quarantined || copies::is_unrecovered(image, copy))
+                .map(|copy| copies::finding(kind, copy))
+                .collect(),
+            Kind::CorruptReplica => partitions(kind, replicas.disk_health().corrupt(table)),
+            Kind::FailedReplica => {
+                let is_failed = |one: &&Partition| matches!(one.state(), State::Failed(_));
+                partitions(kind, replicas.offline().filter(is_failed))
+            }
+            Kind::LostReplica => partitions(kind, lost_replicas(image, replicas)),
+            Kind::ShortInternalTopic => named(kind, short_internal_topics(image, config)),
+            Kind::LostObject => partitions(kind, Tiering::with_lost_objects(table, image)),
+            Kind::UnreadableObject => {
+                let subject = |it: &Partition| {
+                    it.read_failure()
+                        .map(|cause| format!("{}:{}", it.folder(), cause.name()))
+                };
+                named(kind, table.iter().filter_map(subject))
+            }
+            Kind::UnrecoveredObjects if image.predecessors().next().is_none() => Vec::new(),
+            Kind::UnrecoveredObjects => named(kind, evidence.unrecovered_objects.iter()),
+            Kind::OtherHistory => named(kind, tiering.other_histories()),
+            Kind::LaterHistory => of_me(tiering.history_order() == Some("behind")),
+            Kind::FailingStore => of_me(tiering.is_store_failing(table)),
+            Kind::WrongStore => of_me(tiering.has_wrong_store(table, image, config)),
+            _ => {
+                debug_assert!(!kind.is_reported_by_brokers());
+                Vec::new()
+            }
+        }
+    }
+}
+
+fn named(kind: Kind, subjects: impl IntoIterator<Item = impl ToString>) -> Vec<Finding> {
+    let subjects = subjects.into_iter();
+    subjects
+        .map(|it| Finding::new(kind, it.to_string()))
+        .collect()
+}
+
+fn nodes(kind: Kind, ids: impl IntoIterator<Item = i32>) -> Vec<Finding> {
+    named(kind, BTreeSet::from_iter(ids))
+}
+
+fn partitions<'a>(kind: Kind, replicas: impl Iterator<Item = &'a Partition>) -> Vec<Finding> {
+    named(kind, replicas.map(Partition::folder))
+}
