@@ -1,21 +1,25 @@
 //! `highwater cluster`.
 
+mod accept_loss;
 mod health;
 mod log_dirs;
 mod moves;
+mod quarantine;
 mod quorum;
 pub(crate) mod rebalance;
+mod selection;
 mod upgrade;
 
 use clap::{Args, Subcommand};
+use highwater_client::admin::complete;
 use highwater_client::{Client, Whom};
 use highwater_core::wire::generated::UnregisterBrokerRequest;
 use serde_json::json;
 
 use crate::ops::brokers::{self, Brokers, Feature, features};
-use crate::ops::quorum::Quorum;
+use crate::ops::quorum::{Quorum, progress};
 use crate::ops::upgrade::Upgrade;
-use crate::out::{Failure, Out, cell, to_rows};
+use crate::out::{Failure, Out, cell, to_rows, warn};
 use crate::reach::Reach;
 use rebalance::Goal;
 
@@ -32,8 +36,12 @@ enum Command {
     /// Show the brokers, the controller, the metadata quorum and the feature levels (the default).
     #[command(visible_alias = "info")]
     Describe,
-    /// Check the voters, brokers, partitions and replicas. Exits with status 1 if it finds a problem.
-    Health(health::Health),
+    /// Check the nodes, partitions, groups and the object store. Prints each problem with its remedy, and then exits with status 1.
+    Health(health::Options),
+    /// List and delete the quarantined copies of replicas, which retention never deletes.
+    Quarantine(quarantine::Quarantine),
+    /// Show reports of lost records or later metadata, and end them. Retention and compaction resume with the last one of later metadata.
+    AcceptLoss(selection::Selection),
     /// Show each broker's log directories, with their size and free space.
     #[command(alias = "logdirs")]
     LogDirs(log_dirs::LogDirs),
@@ -57,7 +65,7 @@ enum Command {
     /// List the reassignments in progress, with the bytes left and the reason if one is stuck.
     #[command(alias = "reassignments")]
     Moves(moves::Moves),
-    /// Remove a stopped broker from the cluster's metadata. Decommission it first.
+    /// Remove a stopped broker from the cluster's metadata. Decommission it first. Waits until its session has ended.
     Unregister {
         /// The broker's ID.
         id: i32,
@@ -85,6 +93,8 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
     match command.command {
         None | Some(Command::Describe) => describe(client, out).await,
         Some(Command::Health(command)) => health::show(client, out, &command).await,
+        Some(Command::Quarantine(command)) => quarantine::run(client, out, command).await,
+        Some(Command::AcceptLoss(selection)) => accept_loss::run(client, out, &selection).await,
         Some(Command::LogDirs(command)) => log_dirs::show(client, out, &command).await,
         Some(Command::Rebalance {
             options,
@@ -102,7 +112,7 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
 }
 
 async fn unregister(client: &mut Client, out: &mut Out, id: i32) -> Result<(), Failure> {
-    let topics = crate::ops::complete::topics(client).await?;
+    let topics = complete::topics(client, &warn).await?;
     let replicas = topics
         .iter()
         .flat_map(|topic| &topic.partitions)
@@ -113,6 +123,7 @@ async fn unregister(client: &mut Client, out: &mut Out, id: i32) -> Result<(), F
             "broker {id} still has {replicas} replicas: run `highwater cluster decommission {id}` first"
         )));
     }
+    brokers::await_stopped(client, |it| it == id).await?;
     let request = UnregisterBrokerRequest { broker_id: id };
     let what = format!("cannot unregister broker {id}");
     client
@@ -149,6 +160,12 @@ async fn describe(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
         upgrade.as_ref(),
     )?;
     out.flush()?;
+    crate::ops::durability::warn_of_weak_topics(
+        client,
+        brokers.live.len() + brokers.dead.len(),
+        &topics,
+    )
+    .await;
     fault.map_or(Ok(()), Err)
 }
 
@@ -161,15 +178,15 @@ fn show(
     upgrade: Option<&Upgrade>,
 ) -> Result<(), Failure> {
     let (voters, observers) = (
-        quorum::rows("voter", &quorum.progress(&quorum.voters)),
-        quorum::rows("observer", &quorum.progress(&quorum.observers)),
+        quorum::rows("voter", &progress(&quorum, &quorum.voters)),
+        quorum::rows("observer", &progress(&quorum, &quorum.observers)),
     );
     if out.is_json() {
         return out.json(&json!({
             "cluster": brokers.cluster_id,
             "controller": controller,
-            "brokers": brokers.live,
-            "dead_brokers": brokers.dead,
+            "brokers": brokers::rows(&brokers.live),
+            "dead_brokers": brokers::rows(&brokers.dead),
             "quorum": voters,
             "observers": observers,
             "features": features,
@@ -184,7 +201,7 @@ fn show(
     out.line("")?;
     out.rows(
         &["broker", "address", "rack", "state"],
-        &[to_rows(&brokers.live), to_rows(&brokers.dead)].concat(),
+        &[brokers::rows(&brokers.live), brokers::rows(&brokers.dead)].concat(),
     )?;
     for (columns, rows) in [
         (

@@ -124,10 +124,10 @@ enum Command {
     /// Inspect log segments on disk, without a running cluster.
     #[command(alias = "logs")]
     Log(dump::Log),
-    /// Recover a cluster that has lost its quorum, or restore a backup as a new cluster.
+    /// Recover a cluster that has lost its quorum, or restore an offline copy of its data directories.
     ///
     /// Run it with all nodes stopped: first on the controller with the most complete metadata, then with --join on every other node.
-    /// Metadata changes that this controller lacks are LOST. See docs/operations.md#recover-a-cluster.
+    /// Metadata changes that this controller lacks are LOST. See docs/disaster-recovery.md#the-quorum-is-lost.
     Recover(recover::Recover),
     /// Estimate the disk space, network bandwidth and partitions that a workload needs.
     Plan(plan::Plan),

@@ -4,9 +4,9 @@
 
 pub(crate) mod acls;
 pub(crate) mod brokers;
-pub(crate) mod complete;
 pub(crate) mod configs;
-pub(crate) mod epochs;
+pub(crate) mod discard;
+pub(crate) mod durability;
 pub(crate) mod figure;
 pub(crate) mod groups;
 pub(crate) mod health;
@@ -16,9 +16,7 @@ pub(crate) mod moves;
 pub(crate) mod queues;
 pub(crate) mod quorum;
 pub(crate) mod redrive;
-pub(crate) mod reports;
 pub(crate) mod reset;
 pub(crate) mod share;
 pub(crate) mod topics;
-pub(crate) mod transactions;
 pub(crate) mod upgrade;

@@ -27,7 +27,7 @@ pub(crate) struct Recover {
     /// Set one broker key, as `start` does. Can be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE")]
     overrides: Vec<String>,
-    /// Give the cluster another id than clients have seen so far. Use it for a backup whose original may still run.
+    /// Give the cluster another id than clients have seen so far. Use it for an offline copy whose original may still run.
     #[arg(long)]
     new_cluster: bool,
     /// Set this node's metadata aside, so that it joins the recovered cluster. The command on the first node prints the ID.
@@ -101,7 +101,7 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
     found.store_error.iter().for_each(|why| warn(why));
     for config in &found.later_configs {
         warn(&format!(
-            "later objects were uploaded with {config}, so retention and compaction will wait; see docs/operations.md#later-metadata"
+            "later objects were uploaded with {config}, so retention and compaction will wait; see docs/troubleshooting.md#suspended-retention-and-compaction"
         ));
     }
     for objects in &found.skipped_objects {
@@ -109,7 +109,7 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
     }
     for (partition, gap) in &found.gaps {
         warn(&format!(
-            "no object has the offsets {} to {} of {partition}; unless they have expired, see docs/operations.md#recover-a-cluster",
+            "no object has the offsets {} to {} of {partition}; unless they have expired, see docs/disaster-recovery.md#the-quorum-is-lost",
             gap.start,
             gap.end - 1
         ));

@@ -5,10 +5,10 @@ mod hanging;
 
 use clap::{Args, Subcommand};
 use highwater_client::Client;
+use highwater_client::admin::transactions::{describe, list, producers};
 use highwater_core::wire::generated::describe_producers_response::ProducerState;
 use serde_json::{Value, json};
 
-use crate::ops::transactions::{describe, list, producers};
 use crate::out::{Failure, Out, cell};
 use crate::reach::Reach;
 use crate::time;

@@ -33,6 +33,8 @@
 //! [`Client::ask`] sends any request of the protocol.
 
 mod addresses;
+#[doc(hidden)]
+pub mod admin;
 pub mod assign;
 mod background;
 mod bulk;
@@ -46,6 +48,8 @@ mod consumer;
 mod error;
 mod fetch;
 mod fetcher;
+#[doc(hidden)]
+pub mod health;
 mod io;
 mod link;
 mod member;

@@ -2,110 +2,154 @@
 
 use clap::Args;
 use highwater_client::Client;
-use serde_json::{Value, json};
+use highwater_client::health::{self, Diagnosis, Found, Health};
+use serde_json::json;
 
-use crate::ops::health;
-use crate::out::{Failure, Out, cell};
+use crate::ops::health::{Report, check_stop};
+use crate::out::{Failure, Out, cell, warn};
 
-/// How many partitions a line of text names. JSON has all of them.
+/// How many findings or partitions of a list the text names.
 const MAX_LISTED: usize = 10;
 
 #[derive(Args, Debug)]
-pub(super) struct Health {
+pub(super) struct Options {
     /// Check instead that this node can stop: the quorum keeps a majority, and each of its partitions keeps min.insync.replicas and an
     /// intact copy.
     #[arg(long, value_name = "ID")]
     can_stop: Option<i32>,
 }
 
-/// The order of the text output. A field that is not listed comes last.
-const LINES: &[&str] = &[
-    "node",
-    "can_stop",
-    "loses_quorum",
-    "partitions_at_risk",
-    "healthy",
-    "cluster",
-    "controller",
-    "silent_voters",
-    "nodes_that_went_back",
-    "nodes_of_another_cluster",
-    "live_brokers",
-    "dead_brokers",
-    "unreachable_brokers",
-    "topics",
-    "partitions",
-    "offline_partitions",
-    "under_replicated_partitions",
-    "under_min_isr_partitions",
-    "non_preferred_leaders",
-    "corrupt_replicas",
-    "failed_replicas",
-    "lost_replicas",
-    "unrecovered_replicas",
-    "unrecovered_objects",
-    "lost_objects",
-    "unreadable_objects",
-    "groups_beyond_log_end",
-    "hanging_transactions",
-    "rolled_back_producers",
-    "failing_store_brokers",
-    "wrong_store_brokers",
-    "other_histories",
-    "short_internal_topics",
-    "differing_defaults",
-    "incomplete_checks",
-];
-
 pub(super) async fn show(
     client: &mut Client,
     out: &mut Out,
-    command: &Health,
+    options: &Options,
 ) -> Result<(), Failure> {
-    let (document, problems, outcome) = match command.can_stop {
-        Some(node) => {
-            let check = health::check_stop(client, node).await?;
-            (
-                json!(check),
-                check.problems,
-                format!("node {node} cannot stop safely"),
-            )
-        }
-        None => {
-            let report = health::check(client).await?;
-            (
-                json!(report),
-                report.problems,
-                "the cluster is unhealthy".to_owned(),
-            )
-        }
+    if let Some(node) = options.can_stop {
+        return show_can_stop(client, out, node).await;
+    }
+    let health = health::check(client, &warn).await?;
+    let (warnings, failures): (Vec<_>, Vec<_>) = health
+        .diagnoses
+        .iter()
+        .partition(|it| it.problem.is_warning());
+    let printed = match out.is_json() {
+        true => out.json(&json!(Report::from(&health))),
+        false if failures.is_empty() => out.text(&summary(&health)),
+        false => failures.iter().try_for_each(|it| print(out, it)),
     };
+    let printed = printed.and_then(|()| out.flush());
+    for it in warnings {
+        let command = it.commands().swap_remove(0);
+        let command = command.split("    #").next().unwrap_or_default();
+        warn(&format!(
+            "{}: {}; run `{command}`, and see {}",
+            it.problem.name,
+            named(&it.findings),
+            it.problem.manual()
+        ));
+    }
     // The exit status is the verdict, even if the reader has closed the pipe.
-    let printed = print(out, &document);
-    if problems.is_empty() {
+    if failures.is_empty() {
         return printed;
     }
-    Err(Failure::Said(format!("{outcome}: {}", problems.join(", "))))
+    let names = Vec::from_iter(failures.into_iter().map(with_consequences));
+    Err(Failure::Said(format!(
+        "the cluster is unhealthy: {}",
+        names.join(", ")
+    )))
 }
 
-fn print(out: &mut Out, document: &Value) -> Result<(), Failure> {
-    if out.is_json() {
-        out.json(document)?;
-        return out.flush();
+fn summary(health: &Health) -> String {
+    let (seen, unchecked) = (&health.seen, health.incomplete.join(", "));
+    let verdict = match unchecked.is_empty() {
+        true => "healthy".to_owned(),
+        false => format!("healthy as far as checked (incomplete checks: {unchecked})"),
+    };
+    let partitions: usize = seen.topics.iter().map(|topic| topic.partitions.len()).sum();
+    format!(
+        "{verdict}: brokers {}, topics {}, partitions {partitions}, controller {}",
+        seen.live.len(),
+        seen.topics.len(),
+        cell(&json!(seen.controller))
+    )
+}
+
+fn print(out: &mut Out, diagnosis: &Diagnosis) -> Result<(), Failure> {
+    out.text(diagnosis.problem.name)?;
+    let listed = diagnosis
+        .findings
+        .iter()
+        .map(Found::to_string)
+        .filter(|it| !it.is_empty());
+    for line in abridged(listed.collect()) {
+        out.text(&format!("  {line}"))?;
     }
-    let mut fields = Vec::from_iter(document.as_object().into_iter().flatten());
-    fields.sort_by_key(|(name, _)| LINES.iter().take_while(|line| *line != name).count());
-    for (name, value) in fields {
-        let text = match value.as_array().map(Vec::as_slice) {
-            Some([]) => "none".to_owned(),
-            Some(items) if items.len() > MAX_LISTED => format!(
-                "{} and {} more",
-                cell(&items[..MAX_LISTED].into()),
-                items.len() - MAX_LISTED
-            ),
-            _ => cell(value),
-        };
-        out.line(format!("{:<28} {text}", name.replace('_', " ")))?;
+    for (problem, findings) in &diagnosis.consequences {
+        let line = format!("  as a result, {}: {}", problem.name, named(findings));
+        out.text(line.trim_end_matches(": "))?;
     }
-    out.flush()
+    for command in diagnosis.commands() {
+        out.text(&format!("  $ {command}"))?;
+    }
+    out.text(&format!("  see {}", diagnosis.problem.manual()))?;
+    out.line("")
+}
+
+fn with_consequences(diagnosis: &Diagnosis) -> String {
+    let failures = diagnosis.consequences.keys().filter(|it| !it.is_warning());
+    match Vec::from_iter(failures.map(|it| it.name)).join(", ") {
+        names if names.is_empty() => diagnosis.problem.name.to_owned(),
+        names => format!("{} (as a result: {names})", diagnosis.problem.name),
+    }
+}
+
+/// Names findings in one line, without their details.
+fn named(findings: &[Found]) -> String {
+    let name = |it: &Found| {
+        it.node()
+            .map_or_else(|| it.label(), |id| format!("node {id}"))
+    };
+    let mut names = Vec::from_iter(findings.iter().map(name));
+    names.dedup();
+    abridged(names).join(", ")
+}
+
+fn abridged(mut items: Vec<String>) -> Vec<String> {
+    if items.len() > MAX_LISTED {
+        let more = items.split_off(MAX_LISTED).len();
+        items.push(format!("and {more} more"));
+    }
+    items
+}
+
+async fn show_can_stop(client: &mut Client, out: &mut Out, node: i32) -> Result<(), Failure> {
+    let check = check_stop(client, node).await?;
+    let at_risk = abridged(check.partitions_at_risk.clone()).join(",");
+    let lines = [
+        ("node", node.to_string()),
+        ("can stop", cell(&check.can_stop.into())),
+        ("loses quorum", cell(&check.loses_quorum.into())),
+        (
+            "partitions at risk",
+            if at_risk.is_empty() {
+                "none".to_owned()
+            } else {
+                at_risk.replace(",and ", " and ")
+            },
+        ),
+    ];
+    let printed = match out.is_json() {
+        true => out.json(&json!(check)),
+        false => lines
+            .iter()
+            .try_for_each(|(name, value)| out.text(&format!("{name:<28} {value}"))),
+    };
+    let printed = printed.and_then(|()| out.flush());
+    if check.problems.is_empty() {
+        return printed;
+    }
+    Err(Failure::Said(format!(
+        "node {node} cannot stop safely: {}",
+        check.problems.join(", ")
+    )))
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 
 use clap::Args;
+use highwater_client::admin::complete;
+use highwater_client::health::Reports;
 use highwater_client::{Client, Topic, Whom};
 use highwater_core::balance::{self, Broker, Partition, TooFewBrokers, Usage};
 use highwater_core::wire::generated::incremental_alter_configs_request::{
@@ -17,9 +19,8 @@ use serde_json::{Value, json};
 use super::moves;
 use crate::ops::brokers::{self, BROKER_RESOURCE, State};
 use crate::ops::moves::{Order, list, submit};
-use crate::ops::reports::Reports;
-use crate::ops::{complete, log_dirs, topics};
-use crate::out::{Failure, Out};
+use crate::ops::{log_dirs, topics};
+use crate::out::{Failure, Out, warn};
 use crate::units;
 
 #[derive(Args, Debug)]
@@ -71,7 +72,7 @@ pub(crate) async fn run(
     }
     // Read again: a move may just have ended, and its old and new replicas would both count.
     let topics = match goal {
-        Goal::Drain(_) => complete::topics(client).await?,
+        Goal::Drain(_) => complete::topics(client, &warn).await?,
         _ => topics::every(client).await?,
     };
     let inventory = inventory(client, &topics, goal).await?;
@@ -165,7 +166,7 @@ async fn inventory(
     let reports = match goal {
         Goal::Replicas(..) => {
             let live = client.brokers().await?;
-            Reports::read(client, &live).await
+            Reports::read(client, &live, &warn).await
         }
         _ => Reports::default(),
     };
@@ -351,7 +352,11 @@ async fn check_empty(client: &mut Client, id: i32) -> Result<(), Failure> {
             .iter()
             .any(|partition| partition.replica_nodes.contains(&id))
     };
-    if let Some(topic) = complete::topics(client).await?.iter().find(has_replica) {
+    if let Some(topic) = complete::topics(client, &warn)
+        .await?
+        .iter()
+        .find(has_replica)
+    {
         return Err(Failure::Said(format!(
             "broker {id} has got a replica of {} since the plan: run this command again",
             topics::name(topic)

@@ -1,43 +1,23 @@
 //! The cluster's brokers and feature levels.
 
-use std::collections::BTreeSet;
+use std::time::Duration;
 
-use highwater_client::{Client, Error, Topic, Whom};
+pub(crate) use highwater_client::admin::brokers::{
+    BROKER_RESOURCE, Broker, Brokers, State, api_versions_request, list,
+};
+use highwater_client::health::ids;
+use highwater_client::{Client, Whom};
 use highwater_core::health::VERSION;
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
-use highwater_core::wire::generated::{ApiVersionsRequest, DescribeClusterRequest};
 use serde::Serialize;
+use serde_json::{Value, json};
 
-use crate::out::Failure;
+use crate::out::{Failure, warn};
 
-/// The resource type of a broker's configs.
-pub(crate) const BROKER_RESOURCE: i8 = 4;
-
-pub(crate) struct Brokers {
-    pub(crate) cluster_id: String,
-    pub(crate) controller: Option<i32>,
-    pub(crate) live: Vec<Broker>,
-    pub(crate) dead: Vec<Broker>,
-}
-
-#[derive(Clone, Serialize)]
-pub(crate) struct Broker {
-    #[serde(rename = "broker")]
-    pub(crate) id: i32,
-    address: Option<String>,
-    pub(crate) rack: Option<String>,
-    pub(crate) state: State,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum State {
-    Up,
-    Fenced,
-    /// It has replicas, but the cluster does not list it.
-    Down,
-}
+/// Several times the default of `broker.session.timeout.ms`, also Kafka's.
+const MAX_SESSION: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Serialize)]
 pub(crate) struct Feature {
@@ -46,71 +26,54 @@ pub(crate) struct Feature {
     pub(crate) level: i16,
 }
 
-pub(crate) async fn list(client: &mut Client, topics: &[Topic]) -> Result<Brokers, Failure> {
-    let mut request = DescribeClusterRequest {
-        endpoint_type: 1,
-        include_fenced_brokers: true,
-        ..DescribeClusterRequest::default()
-    };
-    let mut response = loop {
-        let asked = client.ask(
-            Whom::Anyone,
-            "cannot describe the cluster",
-            &request,
-            |response| (response.error_code, response.error_message.clone()),
-        );
-        match asked.await {
-            // Before Kafka 4.0 the request has no such field (KIP-1073).
-            Err(Error::Protocol(_)) if request.include_fenced_brokers => {
-                request.include_fenced_brokers = false
-            }
-            other => break other?,
-        }
-    };
-    response.brokers.sort_by_key(|broker| broker.broker_id);
-    let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-    let mut unlisted: BTreeSet<i32> = partitions
-        .flat_map(|partition| partition.replica_nodes.iter().copied())
-        .collect();
-    let (mut live, mut dead) = (Vec::new(), Vec::new());
-    for broker in &response.brokers {
-        unlisted.remove(&broker.broker_id);
-        let rows = if broker.is_fenced {
-            &mut dead
-        } else {
-            &mut live
+/// Returns the JSON output for these brokers.
+pub(crate) fn rows(brokers: &[Broker]) -> Vec<Value> {
+    let row = |it: &Broker| {
+        let state = match it.state {
+            State::Up => "up",
+            State::Fenced => "fenced",
+            State::Down => "down",
         };
-        rows.push(Broker {
-            id: broker.broker_id,
-            address: Some(format!("{}:{}", broker.host, broker.port)),
-            rack: broker.rack.as_deref().map(str::to_owned),
-            state: if broker.is_fenced {
-                State::Fenced
-            } else {
-                State::Up
-            },
-        });
-    }
-    dead.extend(unlisted.iter().map(|&id| Broker {
-        id,
-        address: None,
-        rack: None,
-        state: State::Down,
-    }));
-    Ok(Brokers {
-        cluster_id: response.cluster_id.to_string(),
-        controller: (response.controller_id >= 0).then_some(response.controller_id),
-        live,
-        dead,
-    })
+        json!({"broker": it.id, "address": it.address, "rack": it.rack, "state": state})
+    };
+    brokers.iter().map(row).collect()
 }
 
-pub(crate) fn api_versions_request() -> ApiVersionsRequest {
-    ApiVersionsRequest {
-        client_software_name: "highwater".into(),
-        client_software_version: env!("CARGO_PKG_VERSION").into(),
-        ..ApiVersionsRequest::default()
+/// Waits until the controller has fenced those of the chosen brokers that do not respond. A broker that has just stopped counts as running
+/// until its session ends. One that is only unreachable from here is never fenced, so the wait has a limit.
+pub(crate) async fn await_stopped(
+    client: &mut Client,
+    is_chosen: impl Fn(i32) -> bool,
+) -> Result<(), Failure> {
+    let registered =
+        async |client: &mut Client| list(client, &[]).await.map(|brokers| ids(&brokers.live));
+    let mut silent = Vec::new();
+    for id in registered(client)
+        .await?
+        .into_iter()
+        .filter(|id| is_chosen(*id))
+    {
+        silent.extend(
+            client
+                .once(Whom::Broker(id), &api_versions_request())
+                .await
+                .err()
+                .map(|_| id),
+        );
     }
+    for poll in 0..MAX_SESSION.as_millis() / POLL_INTERVAL.as_millis() {
+        let live = registered(client).await?;
+        let Some(id) = silent.iter().find(|id| live.contains(id)) else {
+            break;
+        };
+        if poll == 0 {
+            warn(&format!(
+                "broker {id} does not respond; waiting up to {MAX_SESSION:?} for its session to end"
+            ));
+        }
+        highwater_client::sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
 }
 
 /// Returns the finalized feature levels (KIP-584).

@@ -2,8 +2,6 @@
 
 pub(crate) mod effects;
 
-use std::collections::BTreeMap;
-
 use clap::ValueEnum;
 use highwater_client::{Client, Error, Whom};
 use highwater_core::wire::Str;
@@ -27,8 +25,6 @@ pub(crate) const SUBTRACT: i8 = 3;
 const TOPIC_RESOURCE: i8 = 2;
 
 const INVALID_REQUEST: i16 = 42;
-
-const TOPICS_PER_REQUEST: usize = 1_000;
 
 /// A config and its effective value.
 pub(crate) struct Setting {
@@ -78,33 +74,6 @@ pub(crate) async fn topic_number(client: &mut Client, topic: &str, config: &str)
         .value?
         .parse()
         .ok()
-}
-
-/// As [`topic_number`], for many topics in few requests. A topic without a value is left out.
-pub(crate) async fn topic_numbers(
-    client: &mut Client,
-    topics: &[&str],
-    config: &str,
-) -> BTreeMap<String, usize> {
-    let mut numbers = BTreeMap::new();
-    for topics in topics.chunks(TOPICS_PER_REQUEST) {
-        let resources = topics.iter().map(|topic| DescribeConfigsResource {
-            resource_type: TOPIC_RESOURCE,
-            resource_name: (*topic).into(),
-            configuration_keys: Some(vec![config.into()]),
-        });
-        let request = DescribeConfigsRequest {
-            resources: resources.collect(),
-            ..DescribeConfigsRequest::default()
-        };
-        let response = client.ask(Whom::Anyone, config, &request, |_| (0, None));
-        let results = response.await.map(|response| response.results);
-        numbers.extend(results.iter().flatten().filter_map(|result| {
-            let value = result.configs.first()?.value.as_ref()?;
-            Some((result.resource_name.to_string(), value.parse().ok()?))
-        }));
-    }
-    numbers
 }
 
 /// Returns the effective value of a group config, or `None` if the broker does not report it.

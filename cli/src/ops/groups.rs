@@ -4,12 +4,13 @@ mod streams;
 
 use std::collections::BTreeMap;
 
+pub(crate) use highwater_client::admin::groups::on_broker;
 use highwater_client::{Client, Error, Share, Topic, Whom, share};
 use highwater_core::coordinator::OFFSETS_TOPIC;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::list_groups_response::ListedGroup;
 use highwater_core::wire::generated::{
-    ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest,
+    ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest,
     StreamsGroupDescribeRequest, consumer_group_describe_response, describe_groups_response,
 };
 
@@ -128,16 +129,6 @@ pub(crate) fn has_all_coordinators(topics: &[Topic]) -> bool {
         warn("some groups may be missing, because a partition of __consumer_offsets has no leader");
     }
     !is_offline
-}
-
-/// Returns the groups that a broker coordinates.
-pub(crate) async fn on_broker(client: &mut Client, broker: i32) -> Result<Vec<ListedGroup>, Error> {
-    let request = ListGroupsRequest::default();
-    let what = format!("groups of broker {broker}");
-    let asked = client.ask(Whom::Broker(broker), &what, &request, |answer| {
-        (answer.error_code, None)
-    });
-    Ok(asked.await?.groups)
 }
 
 pub(crate) async fn delete_group(client: &mut Client, group: &str) -> Result<(), Error> {

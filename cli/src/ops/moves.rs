@@ -1,23 +1,20 @@
 //! Starts, cancels and lists reassignments.
 
-use std::collections::BTreeMap;
-
+use highwater_client::health::Reports;
 use highwater_client::{Client, Error, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::wire::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 use highwater_core::wire::generated::list_partition_reassignments_response::OngoingPartitionReassignment;
-use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
 use highwater_core::wire::generated::{
     AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest,
 };
 use serde::Serialize;
 
 use super::log_dirs::{self, Sizes};
-use super::reports::Reports;
 use super::topics;
-use crate::out::Failure;
+use crate::out::{Failure, warn};
 
 /// Keeps a request's metadata command far below the controller's limit.
 const PARTITIONS_PER_REQUEST: usize = 5_000;
@@ -37,47 +34,6 @@ pub(crate) struct Move {
     /// The leader's size is unknown, so `bytes_left` means nothing.
     pub(crate) is_size_unknown: bool,
     pub(crate) stuck: Option<String>,
-}
-
-/// The replicas that reassignments are adding, by topic and partition.
-#[derive(Default)]
-pub(crate) struct Adding(BTreeMap<(String, i32), Vec<i32>>);
-
-impl Adding {
-    /// Asks only if a replica of `topics` is outside its ISR. Without a response, such as for lack of an ACL, no replica counts as added.
-    pub(crate) async fn read(client: &mut Client, topics: &[Topic]) -> Self {
-        let (mut adding, mut partitions) = (
-            Self::default(),
-            topics.iter().flat_map(|topic| &topic.partitions),
-        );
-        if partitions.all(|one| one.isr_nodes.len() >= one.replica_nodes.len()) {
-            return adding;
-        }
-        let response = client
-            .once(Whom::Anyone, &ListPartitionReassignmentsRequest::default())
-            .await;
-        for topic in response.into_iter().flat_map(|response| response.topics) {
-            for row in topic.partitions {
-                adding.0.insert(
-                    (topic.name.to_string(), row.partition_index),
-                    row.adding_replicas,
-                );
-            }
-        }
-        adding
-    }
-
-    pub(crate) fn of(&self, topic: &str, partition: i32) -> &[i32] {
-        self.0
-            .get(&(topic.to_owned(), partition))
-            .map_or(&[], Vec::as_slice)
-    }
-
-    /// Returns true if the ISR is smaller than the partition's replicas without those that are being added, as in Kafka.
-    pub(crate) fn is_under_replicated(&self, topic: &str, partition: &Partition) -> bool {
-        let (isr, replicas) = (partition.isr_nodes.len(), partition.replica_nodes.len());
-        isr < replicas && isr + self.of(topic, partition.partition_index).len() < replicas
-    }
 }
 
 /// Sends the orders, which must be sorted by topic.
@@ -137,7 +93,7 @@ pub(crate) async fn list(client: &mut Client, topics: &[Topic]) -> Result<Vec<Mo
         return Ok(Vec::new());
     }
     let (live, sizes) = (client.brokers().await?, log_dirs::sizes(client).await?);
-    let (mut moves, reports) = (Vec::new(), Reports::read(client, &live).await);
+    let (mut moves, reports) = (Vec::new(), Reports::read(client, &live, &warn).await);
     for moving in response.topics {
         let topic = topics
             .iter()

@@ -1,7 +1,6 @@
 //! The requests that describe share groups and change their offsets (KIP-932).
 
-use std::collections::BTreeMap;
-
+pub(crate) use highwater_client::admin::groups::{Offsets, share_offsets as offsets_on_broker};
 use highwater_client::{Client, Committed, Error, Verdict, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::Str;
@@ -20,11 +19,6 @@ use highwater_core::wire::live::{
 
 use super::groups::{Described, GroupType, Member};
 use crate::out::Failure;
-
-/// The state of a group's partitions, by topic.
-pub(crate) type Offsets = BTreeMap<String, Vec<Progress>>;
-
-const GROUPS_PER_REQUEST: usize = 200;
 
 fn first_error<'a>(results: impl IntoIterator<Item = (i16, &'a Option<Str>)>) -> Verdict {
     let failed = results.into_iter().find(|(code, _)| *code != 0);
@@ -96,32 +90,6 @@ pub(crate) async fn offsets_in(
         offsets.insert(topic.topic_name.to_string(), topic.partitions);
     }
     Ok(offsets)
-}
-
-/// As [`offsets`], by group, for groups that `broker` coordinates. A group with an error is left out.
-pub(crate) async fn offsets_on_broker(
-    client: &mut Client,
-    broker: i32,
-    groups: &[&str],
-) -> Result<BTreeMap<String, Offsets>, Error> {
-    let mut found = BTreeMap::new();
-    for groups in groups.chunks(GROUPS_PER_REQUEST) {
-        let group = |group: &&str| DescribeShareGroupOffsetsRequestGroup {
-            group_id: (*group).into(),
-            topics: None,
-        };
-        let groups = groups.iter().map(group).collect();
-        let request = DescribeShareGroupOffsetsRequest { groups };
-        let response = client.once(Whom::Broker(broker), &request).await?;
-        for group in response.groups {
-            if group.error_code == 0 {
-                let topics = group.topics.into_iter();
-                let topics = topics.map(|topic| (topic.topic_name.to_string(), topic.partitions));
-                found.insert(group.group_id.to_string(), topics.collect());
-            }
-        }
-    }
-    Ok(found)
 }
 
 /// Returns the sum of a field, or `None` if a broker has reported -1 because it does not know the value.

@@ -2,7 +2,8 @@
 
 pub(crate) mod describe;
 
-use highwater_client::{Client, Error, Topic, Whom};
+pub(crate) use highwater_client::admin::topics::{every, is_offline, name};
+use highwater_client::{Client, Error, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::generated::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
@@ -10,10 +11,8 @@ use highwater_core::wire::generated::create_topics_request::{
 use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
 use highwater_core::wire::generated::{
     CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
-    MetadataRequest,
 };
 
 use super::configs::Pair;
@@ -23,39 +22,6 @@ use crate::out::Failure;
 pub(crate) const TIMEOUT_MS: i32 = 30_000;
 
 const TOPIC_ALREADY_EXISTS: i16 = 36;
-
-/// Returns all topics, sorted by name, with their partitions in order.
-pub(crate) async fn every(client: &mut Client) -> Result<Vec<Topic>, Failure> {
-    let request = MetadataRequest {
-        topics: None,
-        allow_auto_topic_creation: false,
-        ..MetadataRequest::default()
-    };
-    let response = client
-        .ask(
-            Whom::Anyone,
-            "cannot list the topics",
-            &request,
-            |response| (response.error_code, None),
-        )
-        .await?;
-    let mut topics = response.topics;
-    topics.sort_by(|a, b| a.name.cmp(&b.name));
-    for topic in &mut topics {
-        topic
-            .partitions
-            .sort_by_key(|partition| partition.partition_index);
-    }
-    Ok(topics)
-}
-
-pub(crate) fn name(topic: &Topic) -> &str {
-    topic.name.as_deref().unwrap_or_default()
-}
-
-pub(crate) fn is_offline(partition: &Partition) -> bool {
-    partition.leader_id < 0
-}
 
 /// `None` stands for the broker's default.
 #[derive(Default)]

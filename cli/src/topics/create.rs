@@ -76,7 +76,11 @@ pub(super) async fn create(
     };
     let is_new = create_topic(client, new).await?;
     // Older brokers do not return the partition count and the replication factor.
-    let mut topic = summary(&client.topic(name, true).await?);
+    let described = client.topic(name, true).await?;
+    let mut topic = summary(&described);
+    // The topic exists, so a failure here must not fail the command.
+    let brokers = client.brokers().await.map_or(0, |brokers| brokers.len());
+    crate::ops::durability::warn_of_weak_topics(client, brokers, &[described]).await;
     if if_not_exists {
         topic["created"] = is_new.into();
     }

@@ -2,11 +2,11 @@
 
 use clap::Args;
 use highwater_client::Client;
+use highwater_client::admin::topics::Adding;
 use serde_json::{Value, json};
 
 use crate::configs;
 use crate::ops::log_dirs::{self};
-use crate::ops::moves::Adding;
 use crate::ops::topics::describe::{self, Description};
 use crate::ops::topics::is_offline;
 use crate::out::{Failure, Out, to_rows};

@@ -150,7 +150,11 @@ pub(super) async fn elect(
 ) -> Result<(), Failure> {
     let topics = selected(client, command).await?;
     let plan = match command.unclean {
-        true => describe_unclean(client, &topics).await?,
+        true => {
+            // The procedure stops the old leader first.
+            crate::ops::brokers::await_stopped(client, |_| true).await?;
+            describe_unclean(client, &topics).await?
+        }
         false => None,
     };
     let done = match plan {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use highwater_client::Client;
+use highwater_client::admin::complete;
+use highwater_client::admin::transactions::writers;
+use highwater_client::admin::transactions::{describe, is_hanging};
 use serde_json::json;
 
-use crate::ops::complete;
-use crate::ops::transactions::audit::writers;
-use crate::ops::transactions::{describe, is_hanging};
-use crate::out::{Failure, Out};
+use crate::out::{Failure, Out, warn};
 
 /// `fence` reports its progress after this many epochs.
 const PROGRESS_EPOCHS: i16 = 1_000;
@@ -16,7 +16,10 @@ const PROGRESS_EPOCHS: i16 = 1_000;
 /// Raises the epoch of a transactional ID above every epoch that a partition knows.
 pub(super) async fn fence(client: &mut Client, out: &mut Out, id: &str) -> Result<(), Failure> {
     let mut state = describe(client, id).await?;
-    let (topics, brokers) = (complete::topics(client).await?, client.brokers().await?);
+    let (topics, brokers) = (
+        complete::topics(client, &warn).await?,
+        client.brokers().await?,
+    );
     let (writers, completeness) = writers(client, &brokers, &topics).await?;
     completeness?;
     let (producer_id, mut highest) = (state.producer_id, state.producer_epoch.into());

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use clap::Args;
+use highwater_client::admin::complete;
+use highwater_client::admin::transactions::{describe, is_hanging, owner, producers};
 use highwater_client::{Client, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::generated::WriteTxnMarkersRequest;
@@ -12,8 +14,7 @@ use highwater_core::wire::generated::write_txn_markers_request::{
 use serde_json::json;
 
 use super::{PRODUCER_COLUMNS, producer_row};
-use crate::ops::transactions::{describe, is_hanging, owner, producers};
-use crate::ops::{complete, topics};
+use crate::ops::topics;
 use crate::out::{Failure, Out, warn};
 use crate::time;
 
@@ -60,13 +61,13 @@ pub(super) async fn find(
 ) -> Result<(), Failure> {
     let names = match &command.topic {
         Some(topic) => vec![topic.clone()],
-        None => complete::topics(client)
+        None => complete::topics(client, &warn)
             .await?
             .iter()
             .map(|topic| topics::name(topic).to_owned())
             .collect(),
     };
-    complete::check_transactions(client).await?;
+    complete::check_transactions(client, &warn).await?;
     let cutoff = time::now() - command.max_transaction_timeout.as_millis() as i64;
     let mut rows = Vec::new();
     for topic in &names {
@@ -149,7 +150,7 @@ async fn abort_hanging(
     let producer = producer.ok_or_else(|| {
         Failure::Said(format!("no open transaction starts at offset {start} of {topic}-{partition}; see `highwater transactions producers {topic}`"))
     })?;
-    complete::check_transactions(client).await?;
+    complete::check_transactions(client, &warn).await?;
     // If the producer committed later, its transaction would be aborted here and committed in the other partitions.
     if let Some(id) = owner(client, topic, partition, &producer).await? {
         return Err(Failure::Said(format!(

@@ -3,6 +3,7 @@
 mod admin;
 mod backup;
 mod console;
+mod findings;
 mod groups;
 mod long_running;
 mod mirror;

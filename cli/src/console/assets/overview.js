@@ -5,30 +5,6 @@ import { chart } from "./chart.js";
 import { badge, empty, h, heading, link, name, numberColumn, section, stats, table } from "./dom.js";
 import { bounded, bytes, count, printable, rate } from "./format.js";
 
-// The lists in the output of `highwater cluster health` that explain its verdict.
-const DETAILS = {
-  silent_voters: "Silent voters",
-  dead_brokers: "Dead brokers",
-  unreachable_brokers: "Unreachable brokers",
-  offline_partitions: "Offline partitions",
-  under_min_isr_partitions: "Partitions below min.insync.replicas",
-  under_replicated_partitions: "Under-replicated partitions",
-  corrupt_replicas: "Corrupt replicas",
-  failed_replicas: "Failed replicas",
-  lost_replicas: "Lost replicas",
-  unrecovered_replicas: "Unrecovered replicas",
-  unrecovered_objects: "Objects that the recovery has not seen",
-  lost_objects: "Replicas with lost objects",
-  unreadable_objects: "Replicas that cannot read an object",
-  groups_beyond_log_end: "Groups beyond the log end",
-  hanging_transactions: "Hanging transactions",
-  rolled_back_producers: "Rolled-back producers",
-  failing_store_brokers: "Brokers with a failing object store",
-  wrong_store_brokers: "Brokers with the wrong object store",
-  short_internal_topics: "Internal topics with too few replicas",
-  differing_defaults: "Defaults that differ between brokers",
-  incomplete_checks: "Not fully checked",
-};
 const MAX_NAMED = 8;
 
 export function noTopics() {
@@ -44,18 +20,24 @@ function verdict({ health, counts }) {
     const why = "The check is overdue, as it is when the quorum is lost or a broker hangs.";
     return h("div", { id: "health", class: "notice warn", role: "status" }, h("strong", {}, "The cluster's health is unknown"), why);
   }
-  const detail = ([key, label]) => {
-    const more = counts[key] > MAX_NAMED ? ` and ${count(counts[key] - MAX_NAMED)} more` : "";
-    // A bare ID would read as a count.
-    const named = health[key].slice(0, MAX_NAMED).map((item) => (/_(brokers|voters)$/.test(key) ? `node ${item}` : printable(item)));
-    return named.length > 0 && h("li", {}, `${label}: ${named.join(", ")}${more}`);
+  const listed = (label, items, total) => {
+    const more = total > MAX_NAMED ? ` and ${count(total - MAX_NAMED)} more` : "";
+    const named = items.filter(Boolean).slice(0, MAX_NAMED).map((item) => printable(item));
+    return `${label[0].toUpperCase()}${label.slice(1)}${named.length > 0 ? ": " : ""}${named.join(", ")}${more}`;
   };
+  const part = (it) => listed(it.problem, it.findings.map((finding) => finding.text), it.count);
+  const diagnosis = (it) => {
+    const consequences = it.consequences.map((consequence) => h("li", {}, part(consequence)));
+    const commands = it.commands.map((command) => h("li", {}, h("code", {}, printable(command))));
+    return h("li", {}, part(it), h("ul", {}, consequences, commands, h("li", {}, `See ${it.manual}`)));
+  };
+  const unchecked = counts.incomplete_checks > 0 && h("li", {}, listed("not fully checked", health.incomplete_checks, 0));
   const healthy = health.is_quorum_denied ? "The brokers and your partitions are healthy" : "The cluster is healthy";
   return h(
     "div",
     { id: "health", class: `notice ${health.healthy ? "good" : "bad"}`, role: "status" },
     h("strong", {}, health.healthy ? healthy : `The cluster is unhealthy: ${health.problems.join(", ")}`),
-    h("ul", {}, Object.entries(DETAILS).map(detail)),
+    h("ul", {}, health.diagnoses.map(diagnosis), unchecked),
   );
 }
 

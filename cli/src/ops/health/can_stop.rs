@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use highwater_client::health::Reports;
 use highwater_client::{Client, Topic};
+use highwater_core::finding::Kind;
 use highwater_core::health::MAX_VOTER_SILENCE_MS;
 use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
 
 use crate::ops::quorum::{self, Quorum};
-use crate::ops::reports::Reports;
 use crate::ops::{configs, topics};
 use crate::out::Failure;
 
@@ -88,7 +89,7 @@ pub(super) async fn partitions_at_risk(
             let is_faulty = |id: i32| reports.is_faulty(&label, id);
             // A follower finds an object lost only if it has the records. It must stay in the ISR to upload them again.
             let has_last_copy =
-                partition.leader_id != node && reports.has_lost_object(&label, node);
+                partition.leader_id != node && reports.has(node, Kind::LostObject, &label);
             if has_last_copy || is_needed(node, partition, min_isr.min(factor), live, is_faulty) {
                 at_risk.push(label);
             }

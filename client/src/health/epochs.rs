@@ -2,21 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_client::{Client, Topic, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::generated::OffsetForLeaderEpochRequest;
 use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
-use super::topics;
+use crate::admin::topics;
+use crate::{Client, Topic, Whom};
 
 /// A topic, a partition and a leader epoch.
-pub(crate) type PartitionEpoch<'a> = (&'a str, i32, i32);
+pub(super) type PartitionEpoch<'a> = (&'a str, i32, i32);
 
 /// Returns the leader's latest epoch up to each of `wanted`, and its end offset. Both are -1 for an epoch after the leader's own.
 /// An entry is missing if its leader is not among `brokers`, or has failed to answer.
-pub(crate) async fn ends<'a>(
+pub(super) async fn ends<'a>(
     client: &mut Client,
     (brokers, topics): (&[i32], &[Topic]),
     wanted: Vec<PartitionEpoch<'a>>,

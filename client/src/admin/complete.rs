@@ -2,26 +2,26 @@
 
 use std::time::Duration;
 
-use highwater_client::{Client, Topic, Whom};
 use highwater_core::health::{TOPIC_COUNT, TRANSACTION_COUNT};
 use highwater_core::metadata::ResourceType;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use highwater_core::wire::generated::{DescribeConfigsRequest, ListTransactionsRequest};
 
-use crate::out::{Failure, warn};
+use super::Warn;
+use crate::{Client, Error, Topic, Whom};
 
 /// The listing may come from a broker that lags.
 const ATTEMPTS: usize = 5;
 const BACKOFF: Duration = Duration::from_millis(200);
 
 /// Returns all topics, or fails if the user may not see some.
-pub(crate) async fn topics(client: &mut Client) -> Result<Vec<Topic>, Failure> {
-    let list = async |client: &mut Client| crate::ops::topics::every(client).await;
-    complete(client, None, (TOPIC_COUNT, "topics"), list).await
+pub async fn topics(client: &mut Client, warn: Warn<'_>) -> Result<Vec<Topic>, Error> {
+    let list = async |client: &mut Client| super::topics::every(client).await;
+    complete(client, None, (TOPIC_COUNT, "topics"), list, warn).await
 }
 
 /// Fails if the user may not see some transactional IDs.
-pub(crate) async fn check_transactions(client: &mut Client) -> Result<(), Failure> {
+pub async fn check_transactions(client: &mut Client, warn: Warn<'_>) -> Result<(), Error> {
     for broker in client.brokers().await? {
         let list = async |client: &mut Client| {
             let what = format!("cannot list the transactions of broker {broker}");
@@ -36,6 +36,7 @@ pub(crate) async fn check_transactions(client: &mut Client) -> Result<(), Failur
             Some(broker),
             (TRANSACTION_COUNT, "transactional IDs"),
             list,
+            warn,
         )
         .await?;
     }
@@ -46,8 +47,9 @@ async fn complete<T>(
     client: &mut Client,
     broker: Option<i32>,
     (report, what): (&'static str, &str),
-    list: impl AsyncFn(&mut Client) -> Result<Vec<T>, Failure>,
-) -> Result<Vec<T>, Failure> {
+    list: impl AsyncFn(&mut Client) -> Result<Vec<T>, Error>,
+    warn: Warn<'_>,
+) -> Result<Vec<T>, Error> {
     for _ in 0..ATTEMPTS {
         let before = count(client, broker, (report, what)).await?;
         let listed = list(client).await?;
@@ -60,9 +62,9 @@ async fn complete<T>(
         if (before.min(after)..=before.max(after)).contains(&listed.len()) {
             return Ok(listed);
         }
-        highwater_client::sleep(BACKOFF).await;
+        crate::sleep(BACKOFF).await;
     }
-    Err(Failure::Said(format!(
+    Err(Error::Missing(format!(
         "ACLs hide some {what} from this user: the check needs Describe on all of them"
     )))
 }
@@ -72,7 +74,7 @@ async fn count(
     client: &mut Client,
     broker: Option<i32>,
     (report, what): (&'static str, &str),
-) -> Result<Option<usize>, Failure> {
+) -> Result<Option<usize>, Error> {
     let brokers = match broker {
         Some(broker) => vec![broker],
         None => client.brokers().await?,
@@ -103,7 +105,7 @@ async fn count(
             Err(error) => why = error.to_string(),
         }
     }
-    Err(Failure::Said(format!(
+    Err(Error::Missing(format!(
         "cannot tell whether ACLs hide any {what}: {why}"
     )))
 }

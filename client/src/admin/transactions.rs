@@ -1,10 +1,7 @@
 //! What coordinators and partitions know of transactions.
 
-pub(crate) mod audit;
-
 use std::collections::BTreeMap;
 
-use highwater_client::{Client, Error, Whom};
 use highwater_core::mirror::COPIED_PRODUCER;
 use highwater_core::wire::generated::describe_producers_request::TopicRequest;
 use highwater_core::wire::generated::describe_producers_response::ProducerState;
@@ -13,10 +10,19 @@ use highwater_core::wire::generated::{
     describe_transactions_response, list_transactions_response,
 };
 
-pub(crate) const TRANSACTIONAL_ID_NOT_FOUND: i16 = 105;
+use super::topics;
+use crate::{Client, Error, Topic, Whom};
+
+pub const TRANSACTIONAL_ID_NOT_FOUND: i16 = 105;
+
+/// Keeps each request short on the broker's main thread.
+pub(crate) const ROWS_PER_REQUEST: usize = 500;
+
+/// A topic, a partition, and a transactional producer that it knows.
+pub type Writer = (String, i32, ProducerState);
 
 /// Returns the transactions of these producers, or of all, with their coordinators' IDs.
-pub(crate) async fn list(
+pub async fn list(
     client: &mut Client,
     producers: &[i64],
 ) -> Result<Vec<(i32, list_transactions_response::TransactionState)>, Error> {
@@ -42,7 +48,7 @@ pub(crate) async fn list(
     Ok(found.into_values().collect())
 }
 
-pub(crate) async fn describe(
+pub async fn describe(
     client: &mut Client,
     id: &str,
 ) -> Result<describe_transactions_response::TransactionState, Error> {
@@ -61,7 +67,7 @@ pub(crate) async fn describe(
     Ok(asked.await?.transaction_states.remove(0))
 }
 
-pub(crate) async fn producers(
+pub async fn producers(
     client: &mut Client,
     topic: &str,
     partition: i32,
@@ -99,7 +105,7 @@ pub(crate) async fn producers(
 }
 
 /// Returns the transactional ID under which a coordinator tracks the producer's transaction in this partition.
-pub(crate) async fn owner(
+pub async fn owner(
     client: &mut Client,
     topic: &str,
     partition: i32,
@@ -118,7 +124,7 @@ pub(crate) async fn owner(
 }
 
 /// Returns true if the coordinator will end the producer's transaction in a partition. A marker of an earlier epoch would be rejected.
-pub(crate) fn tracks(
+pub fn tracks(
     state: &describe_transactions_response::TransactionState,
     (topic, partition): (&str, i32),
     producer: &ProducerState,
@@ -129,7 +135,7 @@ pub(crate) fn tracks(
 }
 
 /// Returns true if a producer's transaction is still open in a partition, and no coordinator tracks it.
-pub(crate) async fn is_hanging(
+pub async fn is_hanging(
     client: &mut Client,
     topic: &str,
     partition: i32,
@@ -147,4 +153,53 @@ pub(crate) async fn is_hanging(
     Ok(current
         .iter()
         .any(|one| transaction(one) == transaction(producer)))
+}
+
+/// Returns the transactional producers of all partitions, and the reason if it has left a partition out.
+pub async fn writers(
+    client: &mut Client,
+    brokers: &[i32],
+    topics: &[Topic],
+) -> Result<(Vec<Writer>, Result<(), Error>), Error> {
+    let (mut led, mut writers, mut completeness) =
+        (BTreeMap::<_, Vec<_>>::new(), Vec::new(), Ok(()));
+    for topic in topics {
+        for one in &topic.partitions {
+            led.entry(one.leader_id)
+                .or_default()
+                .push((topics::name(topic), one.partition_index));
+        }
+    }
+    for (broker, partitions) in led {
+        if !brokers.contains(&broker) {
+            completeness = Err(Error::Missing("a leader is not available".into()));
+            continue;
+        }
+        for chunk in partitions.chunks(ROWS_PER_REQUEST) {
+            let topics = chunk
+                .chunk_by(|one, next| one.0 == next.0)
+                .map(|rows| TopicRequest {
+                    name: rows[0].0.into(),
+                    partition_indexes: rows.iter().map(|row| row.1).collect(),
+                });
+            let request = DescribeProducersRequest {
+                topics: topics.collect(),
+            };
+            for topic in client.once(Whom::Broker(broker), &request).await?.topics {
+                for row in topic.partitions {
+                    if row.error_code != 0 {
+                        let what = format!("{}-{}", topic.name, row.partition_index);
+                        completeness = Err(Error::refused(what, row.error_code, None));
+                    }
+                    let producers = (row.active_producers.into_iter()).filter(|one| {
+                        one.coordinator_epoch >= 0 || one.current_txn_start_offset >= 0
+                    });
+                    writers.extend(
+                        producers.map(|one| (topic.name.to_string(), row.partition_index, one)),
+                    );
+                }
+            }
+        }
+    }
+    Ok((writers, completeness))
 }

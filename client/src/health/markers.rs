@@ -2,22 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_client::{Client, Topic};
 use highwater_core::Offset;
-use highwater_core::wire::Uuid;
+use highwater_core::wire::live::describe_findings_response::ExpectedMarker;
 
-use crate::ops::epochs::{self, PartitionEpoch};
-use crate::ops::topics;
-use crate::out::Failure;
+use super::epochs::{self, PartitionEpoch};
+use crate::admin::topics;
+use crate::{Client, Error, Topic};
 
-/// Returns the IDs of the producers whose marker a leader lacks, and the reason if it has left a marker out. `reported` is
-/// [`highwater_core::health::COMMIT_MARKERS`].
+/// Returns the IDs of the producers whose marker a leader lacks, and the reason if it has left a marker out.
 pub(super) async fn find_lost(
     client: &mut Client,
     (brokers, topics): (&[i32], &[Topic]),
-    reported: &[String],
-) -> (BTreeSet<i64>, Result<(), Failure>) {
-    let markers = parse(topics, reported);
+    reported: &[ExpectedMarker],
+) -> (BTreeSet<i64>, Result<(), Error>) {
+    let markers = locate(topics, reported);
     let wanted = markers.iter().map(|marker| marker.0).collect();
     let ends = epochs::ends(client, (brokers, topics), wanted).await;
     let (mut lost, mut completeness) = (BTreeSet::new(), Ok(()));
@@ -28,7 +26,7 @@ pub(super) async fn find_lost(
                 lost.extend((known != epoch || end <= offset).then_some(producer))
             }
             None => {
-                completeness = Err(Failure::Said(format!(
+                completeness = Err(Error::Missing(format!(
                     "the leader of {topic}-{partition} is not available"
                 )))
             }
@@ -38,17 +36,18 @@ pub(super) async fn find_lost(
 }
 
 /// Returns each marker's position and producer ID. Leaves out the partitions that do not exist.
-fn parse<'a>(topics: &'a [Topic], reported: &[String]) -> Vec<(PartitionEpoch<'a>, Offset, i64)> {
+fn locate<'a>(
+    topics: &'a [Topic],
+    reported: &[ExpectedMarker],
+) -> Vec<(PartitionEpoch<'a>, Offset, i64)> {
     let by_id = BTreeMap::from_iter(topics.iter().map(|topic| (topic.topic_id, topic)));
-    let marker = |entry: &String| {
-        let [id, number, offset, epoch, producer] =
-            Vec::from_iter(entry.split(':')).try_into().ok()?;
-        let (topic, number) = (*by_id.get(&Uuid::parse(id)?)?, number.parse::<i32>().ok()?);
-        topic.partitions.get(number as usize)?;
+    let marker = |it: &ExpectedMarker| {
+        let topic = *by_id.get(&it.topic_id)?;
+        topic.partitions.get(it.partition as usize)?;
         Some((
-            (topics::name(topic), number, epoch.parse().ok()?),
-            offset.parse().ok()?,
-            producer.parse().ok()?,
+            (topics::name(topic), it.partition, it.leader_epoch),
+            it.offset,
+            it.producer_id,
         ))
     };
     reported.iter().filter_map(marker).collect()

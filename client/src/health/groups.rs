@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_client::{Client, Committed, Error, Topic, When};
 use highwater_core::Offset;
+use highwater_core::finding::{Cause, Finding, Kind};
 use highwater_core::records::Header;
 use highwater_core::wire::generated::offset_fetch_response::OffsetFetchResponseGroup;
 
-use super::quarantined::READ_TIMEOUT;
-use crate::ops::{epochs, groups, share, topics};
-use crate::out::warn;
+use super::copies::READ_TIMEOUT;
+use super::{Reports, epochs};
+use crate::admin::{Warn, groups, topics};
+use crate::{Client, Committed, Error, Topic, When};
 
 /// ListOffsets' special timestamp for the start of the local log (KIP-405).
 const LOCAL_START: When = When::At(-4);
@@ -17,8 +18,8 @@ const LOCAL_START: When = When::At(-4);
 /// How closely committed leader epochs are compared.
 #[derive(Clone, Copy)]
 pub(super) struct Depth {
-    /// An epoch that the log lacks counts too, because its group may have read another history. That is no evidence without a known loss:
-    /// a client can commit the epoch of a leader that never writes.
+    /// Without a known loss, an epoch that does not fit its offset is no evidence that the group has read another history. Sarama repeats
+    /// the epoch that it found at its start, kafka-go commits 0, and any client can commit that of a leader which never writes.
     pub(super) has_loss: bool,
     /// A leader knows only the epochs of its local log, so an earlier commit needs a read of its last record.
     pub(super) reads_objects: bool,
@@ -80,14 +81,15 @@ impl EpochCommit {
     }
 }
 
-/// Returns them as `GROUP:TOPIC-PARTITION`, and whether it has checked all groups. It warns if not.
+/// Returns them, and whether it has checked all groups. It warns if not.
 pub(super) async fn find(
     client: &mut Client,
     brokers: &[i32],
     topics: &[Topic],
-    pending: &[String],
+    reports: &Reports,
     depth: Depth,
-) -> (Vec<String>, bool) {
+    warn: Warn<'_>,
+) -> (Vec<Finding>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
     let (mut has_all_brokers, mut with_epochs) = (true, Vec::new());
@@ -102,8 +104,11 @@ pub(super) async fn find(
             }
         }
     }
-    for entry in pending {
-        add_pending(&mut committed, entry);
+    for pending in reports.all().flat_map(|(_, it)| &it.pending_offsets) {
+        let group: &mut Committed = committed.entry(pending.group_id.to_string()).or_default();
+        let offsets = group.entry(pending.topic.to_string()).or_default();
+        let highest = offsets.entry(pending.partition).or_default();
+        *highest = pending.offset.max(*highest);
     }
     let consumed = BTreeSet::from_iter(
         committed
@@ -130,7 +135,13 @@ pub(super) async fn find(
                 // A partition that a recovery has lost is empty when it is added again.
                 let missing = (*partition >= counts[topic.as_str()]).then_some(&0);
                 match ends[topic].get(partition).or(missing) {
-                    Some(end) if offset > end => found.push(format!("{group}:{topic}-{partition}")),
+                    Some(end) if offset > end => {
+                        let finding = Finding::new(
+                            Kind::GroupBeyondEnd,
+                            format!("{group}:{topic}-{partition}"),
+                        );
+                        found.push(finding.because(Cause::OffsetBeyondEnd).at(*end..*offset));
+                    }
                     Some(_) => {}
                     None => _ = unchecked.insert(group.clone()),
                 }
@@ -140,10 +151,16 @@ pub(super) async fn find(
     // A log that has grown back has its new records in a later epoch.
     with_epochs.retain(|one| one.offset_in(&ends) >= Some(one.offset));
     let verdicts = compare_epochs(client, (brokers, &topics), &with_epochs, depth).await;
-    for (one, differs) in with_epochs.iter().zip(verdicts) {
-        match differs {
-            Some(true) => found.push(format!("{}:{}-{}", one.group, one.topic, one.partition)),
-            Some(false) => {}
+    for (one, verdict) in with_epochs.iter().zip(verdicts) {
+        let subject = format!("{}:{}-{}", one.group, one.topic, one.partition);
+        match verdict {
+            Some(Some(Cause::OtherEpoch)) if !depth.has_loss => {
+                found.push(Finding::new(Kind::StaleGroupEpoch, subject))
+            }
+            Some(Some(cause)) => {
+                found.push(Finding::new(Kind::GroupBeyondEnd, subject).because(cause))
+            }
+            Some(None) => {}
             None => _ = unchecked.insert(one.group.clone()),
         }
     }
@@ -156,13 +173,13 @@ pub(super) async fn find(
     (found, has_all_brokers && unchecked.is_empty())
 }
 
-/// Returns for each commit whether its group has read other records than the log has, or `None` after a failure.
+/// Returns for each commit how its epoch differs from the log's, if it does. The outer `None` is a failure.
 async fn compare_epochs(
     client: &mut Client,
     (brokers, topics): (&[i32], &[Topic]),
     commits: &[EpochCommit],
     depth: Depth,
-) -> Vec<Option<bool>> {
+) -> Vec<Option<Option<Cause>>> {
     let wanted = commits.iter().map(EpochCommit::key).collect();
     let ends = epochs::ends(client, (brokers, topics), wanted).await;
     let (mut local_starts, mut starts) = (Committed::new(), Committed::new());
@@ -173,8 +190,11 @@ async fn compare_epochs(
     let mut differs = async |one: &EpochCommit| {
         let &(mut epoch, end) = ends.get(&one.key())?;
         // The metadata was read before the offsets, so only the leader can confirm that an epoch has not begun.
-        if (0..one.offset).contains(&end) || epoch < 0 && one.is_later_than(topics) {
-            return Some(true);
+        if epoch < 0 && one.is_later_than(topics) {
+            return Some(Some(Cause::EpochNotReached));
+        }
+        if (0..one.offset).contains(&end) {
+            return Some(Some(Cause::OtherEpoch));
         }
         if depth.reads_objects
             && (0..=one.offset_in(&local_starts)?).contains(&end)
@@ -182,7 +202,8 @@ async fn compare_epochs(
         {
             epoch = one.read_epoch(client).await?;
         }
-        Some(epoch > one.epoch || depth.has_loss && (0..one.epoch).contains(&epoch))
+        let differs = epoch > one.epoch || depth.has_loss && (0..one.epoch).contains(&epoch);
+        Some(differs.then_some(Cause::OtherEpoch))
     };
     let mut verdicts = Vec::new();
     for one in commits {
@@ -206,19 +227,6 @@ async fn offsets(client: &mut Client, brokers: &[i32], topics: &[Topic], when: W
     all
 }
 
-/// Adds an entry of [`highwater_core::health::PENDING_OFFSETS`].
-fn add_pending(committed: &mut BTreeMap<String, Committed>, entry: &str) -> Option<()> {
-    let [topic, partition, offset, group] = Vec::from_iter(entry.splitn(4, ':')).try_into().ok()?;
-    let offsets = committed
-        .entry(group.to_owned())
-        .or_default()
-        .entry(topic.to_owned())
-        .or_default();
-    let highest = offsets.entry(partition.parse().ok()?).or_default();
-    *highest = (*highest).max(offset.parse().ok()?);
-    Some(())
-}
-
 /// Returns the offsets of a broker's groups, and adds those for which it has returned an error to `unchecked`.
 async fn committed_on(
     client: &mut Client,
@@ -237,7 +245,7 @@ async fn committed_on(
             EpochCommit::add_all(group, with_epochs)
         })
         .await?;
-    for (group, offsets) in share::offsets_on_broker(client, broker, &names(true)).await? {
+    for (group, offsets) in groups::share_offsets(client, broker, &names(true)).await? {
         if offsets.values().flatten().any(|one| one.error_code != 0) {
             continue;
         }

@@ -1,0 +1,100 @@
+//! What an operator types for each finding. A word in capitals is the operator's to fill in, and a comment says where or when.
+
+use highwater_core::finding::{Cause, Kind};
+
+use super::Found;
+
+/// Returns the commands in order. The first one never loses records unless the finding already says that they are lost.
+pub(super) fn commands(found: &Found) -> Vec<String> {
+    let (subject, label) = (&*found.subject, quoted(&found.label()));
+    let node = found.node().or(found.broker).unwrap_or(-1);
+    // Users choose the names of groups and transactional IDs, but only the last field of a subject has no colon for certain.
+    let (before_colon, after_colon) = subject.rsplit_once(':').unwrap_or((subject, subject));
+    let (topic, partition) = match found.kind {
+        Kind::GroupBeyondEnd | Kind::StaleGroupEpoch => after_colon,
+        _ => before_colon,
+    }
+    .rsplit_once('-')
+    .unwrap_or_default();
+    let elect = format!("highwater topics elect {topic} --partition {partition} --unclean");
+    match found.kind {
+        Kind::WentBack | Kind::LaterHistory => vec!["highwater recover FILE --dry-run    # on each node, once all have stopped; keep every disk".into()],
+        Kind::LaterMetadata => vec![
+            format!("highwater cluster accept-loss {label} --dry-run    # shows the configs to check first"),
+            format!("highwater cluster accept-loss {label}"),
+        ],
+        Kind::RolledBack => vec![format!("highwater cluster accept-loss {label}")],
+        Kind::UnrecoveredCopy => {
+            let path = quoted(&format!("DATA/{subject}"));
+            let remove = match found.cause {
+                Some(Cause::OperatorCopy) => format!("mv {path} SAFE_PLACE    # on node {node}"),
+                _ => format!("highwater cluster quarantine delete {label} --force    # once you have saved the records"),
+            };
+            vec![format!("highwater log dump --records {path}    # on node {node}"), remove]
+        }
+        Kind::Quarantined => vec!["highwater cluster quarantine".into()],
+        Kind::LostReplica => vec![format!("{elect}    # accepts the loss, unless you can put the old disk back")],
+        Kind::LostObject => vec![format!("highwater consume {topic} --partition {partition}    # shows where the records end; put the object back, or skip it")],
+        Kind::UnrecoveredObjects => vec![
+            format!("highwater topics restore TOPIC --server-config FILE --from {label} --as NEW --config retention.ms=-1"),
+            "highwater configs unset broker all remote.log.predecessors".into(),
+        ],
+        Kind::GroupBeyondEnd => {
+            let to = if found.cause == Some(Cause::OffsetBeyondEnd) { "end" } else { "start" };
+            let group = quoted(before_colon);
+            vec![format!("highwater groups reset --topic {topic}:{partition} --to {to} {}    # stop its consumers first", positional(&group))]
+        }
+        Kind::StaleGroupEpoch => vec![format!("highwater groups lag {}", positional(&quoted(before_colon)))],
+        Kind::RolledBackProducer => vec![format!("highwater transactions fence {}", positional(&label))],
+        Kind::HangingTransaction => vec![format!("highwater transactions abort --topic {topic} --partition {partition} --start-offset {after_colon}")],
+        Kind::NoController => vec!["highwater start FILE    # on each voter that is down".into()],
+        Kind::DeadBroker | Kind::SilentVoter => vec![format!("highwater start FILE    # on node {node}; if it is running, read its log")],
+        Kind::UnreachableBroker => vec![format!("highwater cluster    # shows the address at which node {node} does not respond")],
+        Kind::ForeignNode => vec![format!("cat DATA/__cluster_metadata-0/cluster.id    # compare node {node} with the others, and check its log.dirs")],
+        Kind::OfflinePartition => vec![format!("{elect} --dry-run    # only if no ISR member can return; shows what would be lost")],
+        Kind::UnderReplicated => vec!["highwater topics describe --under-replicated    # shows which brokers have yet to catch up".into()],
+        Kind::FailedReplica => vec![format!("dmesg    # on node {node}; read its log, fix the cause, and restart it")],
+        Kind::CorruptReplica => vec![format!("highwater log dump DATA/{subject}    # on node {node}; names what is corrupt")],
+        Kind::WrongStore | Kind::FailingStore | Kind::UnreadableObject => {
+            vec![format!("highwater configs show broker {node} --all    # check remote.log.storage.url, and read the node's log")]
+        }
+        Kind::ShortInternalTopic => vec![format!("highwater topics set-replicas {subject} 3    # or the configured number")],
+        Kind::OtherHistory => vec!["highwater cluster health -o json    # lists the keys to delete once that cluster is gone for good".into()],
+        Kind::DifferingDefault => vec!["highwater configs show broker ID --all".into()],
+    }
+}
+
+/// Returns `text` as one word of a shell.
+fn quoted(text: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-/@:".contains(c);
+    match !text.is_empty() && text.chars().all(is_plain) {
+        true => text.to_owned(),
+        false => format!("'{}'", text.replace('\'', r"'\''")),
+    }
+}
+
+/// Keeps a quoted last argument from being read as an option.
+fn positional(word: &str) -> String {
+    match word.trim_start_matches('\'').starts_with('-') {
+        true => format!("-- {word}"),
+        false => word.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_users_text_stays_one_argument() {
+        let found = Found::new(Kind::GroupBeyondEnd, "-a:b'; rm $x:my-topic-3");
+        assert!(commands(&found)[0].starts_with(
+            r"highwater groups reset --topic my-topic:3 --to start -- '-a:b'\''; rm $x'  "
+        ));
+        let found = Found::new(Kind::HangingTransaction, "my-topic-3:70");
+        assert_eq!(
+            commands(&found),
+            ["highwater transactions abort --topic my-topic --partition 3 --start-offset 70"]
+        );
+    }
+}
