@@ -1,4 +1,4 @@
-//! Everything that seeds leave out, or do not check, because no broker can survive it. `docs/guarantees.md` states each limit.
+//! Everything that seeds leave out, or do not check, because no broker can survive it. `docs/internals/limits.md` states each limit.
 //!
 //! A failing seed is never a reason to add a row.
 

@@ -78,6 +78,8 @@ mod events;
 #[cfg(feature = "workloads")]
 mod exclusions;
 #[cfg(feature = "workloads")]
+mod health;
+#[cfg(feature = "workloads")]
 mod inside;
 #[cfg(feature = "workloads")]
 mod nemesis;

@@ -22,7 +22,7 @@ use crate::totals::Totals;
 use crate::workload::groups::Book;
 use crate::workload::{table, tiered};
 use crate::world::World;
-use crate::{audit, copies, events, inside, rest};
+use crate::{audit, copies, events, health, inside, rest};
 
 /// Simulated time in which somebody must get on, once faults are over, until everything has come to its end.
 const LIVE: Duration = Duration::from_secs(30);
@@ -148,6 +148,9 @@ async fn story(
         }
         if world.violation().is_none() {
             compared_bytes = check_final_state(world, &live, plan).await;
+        }
+        if world.violation().is_none() {
+            health::check_passes(world, plan, &live).await;
         }
     };
     let is_unfinished = tokio::select! {

@@ -15,6 +15,7 @@ use highwater_io_sim::{clock, store, task};
 use madsim::runtime::{Handle, NodeHandle};
 
 use super::Nemesis;
+use crate::health::Checker;
 use crate::library::cluster::{Machine, client_machine};
 use crate::library::{draw, timeline};
 use crate::plan::{Fault, Feature};
@@ -94,7 +95,12 @@ impl<'a> Nemesis<'a> {
         clock::sleep(SETTLING).await;
         evidence.check_kept(&all)?;
         if disaster == Disaster::Restore {
-            evidence.check_reported(&all).await?;
+            evidence.check_history(&all).await?;
+        }
+        // An operator who elects uncleanly has accepted the loss.
+        if disaster != Disaster::UncleanElections {
+            let checker = Checker::new(&self.world, &self.plan, &all);
+            evidence.check_reported(&all, &checker).await?;
         }
         Ok(evidence.len())
     }

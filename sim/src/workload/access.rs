@@ -58,7 +58,11 @@ pub(crate) fn configure(mut builder: ClusterBuilder, features: Features) -> Clus
 
 /// Returns the SASL login for `highwater-client`.
 pub(crate) fn login() -> ClientSecurity {
-    let jaas = format!("{LOGIN} username=client;");
+    login_as("client")
+}
+
+pub(crate) fn login_as(user: &str) -> ClientSecurity {
+    let jaas = format!("{LOGIN} username={user};");
     let pairs = [
         ("security.protocol", "SASL_PLAINTEXT"),
         ("sasl.mechanism", "PLAIN"),

@@ -4,12 +4,14 @@
 //! | --- | --- |
 //! | `evidence-kept` | Some disk or the object store still has the record, if only in quarantine. |
 //! | `history-kept` | After a restore, no active controller lacks the record's topic. |
-//! | `loss-reported` | After a restore, the partition's leader or a listed object has the record, or the cluster is unhealthy. |
+//! | `loss-reported` | The partition's leader or a listed object has the record, or the health check fails for that partition. Not after unclean elections. |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use bytes::{Buf, Bytes};
+use highwater_client::health::{Found, Problem};
+use highwater_core::finding::Kind;
 use highwater_core::invariant::history::Violation;
 use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
@@ -17,6 +19,7 @@ use highwater_core::{Node, Offset, recovery};
 use highwater_io_sim::{fault, store};
 
 use super::operator::{MARKER, Sentinel};
+use crate::health::Checker;
 use crate::inside;
 use crate::library::cluster::{DATA, Machine};
 
@@ -68,23 +71,32 @@ impl Evidence {
         })
     }
 
-    pub(super) async fn check_reported(&self, nodes: &[&Machine]) -> Result<(), Violation> {
-        let (mut running, mut seen) = (0, Vec::new());
-        for node in nodes.iter().filter(|node| !node.is_down()) {
-            running += usize::from(node.is_ready());
-            // A node that has never had metadata takes no turn.
-            seen.extend(inside::look(&[node]).await.unwrap_or_default());
-        }
-        let is_healthy = running == nodes.len() && seen.iter().all(is_healthy);
-        for controller in seen.iter().filter(|node| node.status().is_controller) {
-            let image = controller.image();
+    pub(super) async fn check_history(&self, nodes: &[&Machine]) -> Result<(), Violation> {
+        for controller in controllers(nodes).await {
             let what = "is in a topic that an active controller lacks";
             self.require("history-kept", what, |_, id| {
-                image.partition(id, 0).is_some()
+                controller.image().partition(id, 0).is_some()
             })?;
-            if is_healthy {
-                self.check_served(nodes, image, &store::objects())?;
-            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn check_reported(
+        &self,
+        nodes: &[&Machine],
+        checker: &Checker,
+    ) -> Result<(), Violation> {
+        // The command fails if no broker responds.
+        let Ok(health) = checker.check().await else {
+            return Ok(());
+        };
+        for controller in controllers(nodes).await {
+            self.check_served(
+                nodes,
+                controller.image(),
+                &store::objects(),
+                &health.findings,
+            )?;
         }
         Ok(())
     }
@@ -94,10 +106,12 @@ impl Evidence {
         nodes: &[&Machine],
         image: &Image,
         objects: &BTreeMap<String, Bytes>,
+        findings: &[Found],
     ) -> Result<(), Violation> {
+        let all = Vec::from_iter(findings.iter().map(|it| format!("{} {it}", it.kind.name())));
         self.require(
             "loss-reported",
-            "is not served, and the cluster is healthy",
+            &format!("is not served, and no finding concerns its partition: {all:?}"),
             |one, id| {
                 let leader = image.partition(id, 0).and_then(|placed| placed.leader);
                 let leader = nodes
@@ -105,7 +119,8 @@ impl Evidence {
                     .find(|node| Some(node.broker) == leader.map(|id| id.0));
                 let mut listed = (0..).map_while(|at| image.remote_object(id, 0, at));
                 let has_record = |bytes: &Bytes| numbers_in(bytes).contains(&one.number);
-                listed.any(|object| objects.get(&object.key).is_some_and(has_record))
+                findings.iter().any(|it| concerns(it, &one.topic))
+                    || listed.any(|object| objects.get(&object.key).is_some_and(has_record))
                     || leader.is_some_and(|node| {
                         numbers_on(node, &directory(&one.topic), is_segment).contains(&one.number)
                     })
@@ -130,17 +145,34 @@ impl Evidence {
     }
 }
 
-/// Returns true if `highwater cluster health` would find nothing in what this node knows.
-fn is_healthy(node: &Node) -> bool {
-    let mut partitions = node
-        .image()
-        .topics
-        .values()
-        .flat_map(|topic| &topic.partitions);
-    node.offline().next().is_none()
-        && node.status().lost_replicas + node.status().lost_objects == 0
-        && partitions
-            .all(|placed| placed.leader.is_some() && placed.isr.len() == placed.replicas.len())
+async fn controllers(nodes: &[&Machine]) -> Vec<Node> {
+    let mut seen = Vec::new();
+    for node in nodes.iter().filter(|node| !node.is_down()) {
+        // A node that has never had metadata takes no turn.
+        seen.extend(inside::look(&[node]).await.unwrap_or_default());
+    }
+    seen.retain(|node| node.status().is_controller);
+    seen
+}
+
+/// Returns true if a finding fails the health check, and tells an operator that the topic's only partition may lack records.
+fn concerns(found: &Found, topic: &str) -> bool {
+    let name = found
+        .subject
+        .strip_prefix(topic)
+        .and_then(|it| it.strip_prefix("-0"));
+    match found.kind {
+        // These concern every partition.
+        Kind::WentBack
+        | Kind::LaterMetadata
+        | Kind::LaterHistory
+        | Kind::ForeignNode
+        | Kind::NoController
+        | Kind::UnrecoveredObjects => true,
+        Kind::RolledBack if found.subject.starts_with("broker.") => true,
+        Kind::UnderReplicated => false,
+        kind => name.is_some() && !Problem::of(kind).is_warning(),
+    }
 }
 
 fn directory(topic: &str) -> PathBuf {
@@ -256,11 +288,20 @@ mod tests {
             offset: 0,
         };
         let evidence = Evidence(vec![(record, topic_id, 1)]);
-        assert!(evidence.check_served(&[], &image, &store).is_ok());
-        assert!(evidence.check_served(&[], &unlisted, &store).is_err());
+        assert!(evidence.check_served(&[], &image, &store, &[]).is_ok());
+        assert!(evidence.check_served(&[], &unlisted, &store, &[]).is_err());
+        for (subject, is_reported) in [("t-0", true), ("u-0", false)] {
+            let found = highwater_core::finding::Finding::new(Kind::RolledBack, subject).into();
+            assert_eq!(
+                evidence
+                    .check_served(&[], &unlisted, &store, &[found])
+                    .is_ok(),
+                is_reported
+            );
+        }
         assert!(
             evidence
-                .check_served(&[], &image, &BTreeMap::new())
+                .check_served(&[], &image, &BTreeMap::new(), &[])
                 .is_err()
         );
     }
