@@ -31,7 +31,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "a has no contact with the controller quorum."
-              runbook: docs/operations.md#no-quorum
+              runbook: docs/troubleshooting.md#no-active-controller
 
   - interval: 1m
     input_series:
@@ -47,7 +47,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "critical"}
             exp_annotations:
               summary: "The cluster does not have exactly one active controller."
-              runbook: docs/operations.md#no-quorum
+              runbook: docs/troubleshooting.md#no-active-controller
 
   - interval: 1m
     input_series:
@@ -63,7 +63,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "critical"}
             exp_annotations:
               summary: "Some partitions have no leader."
-              runbook: docs/operations.md#offline-partition
+              runbook: docs/troubleshooting.md#offline-partitions
 
   - interval: 1m
     input_series:
@@ -77,7 +77,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "Partitions led by a reject acks=all produces."
-              runbook: docs/operations.md#offline-partition
+              runbook: docs/troubleshooting.md#offline-partitions
 
   - interval: 1m
     input_series:
@@ -91,7 +91,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "Partitions led by a have replicas outside the ISR."
-              runbook: docs/operations.md#offline-partition
+              runbook: docs/troubleshooting.md#offline-partitions
 
   - interval: 1m
     input_series:
@@ -107,7 +107,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "warning"}
             exp_annotations:
               summary: "A broker is fenced."
-              runbook: docs/operations.md#offline-partition
+              runbook: docs/troubleshooting.md#offline-partitions
 
   - interval: 1m
     input_series:
@@ -123,7 +123,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", condition: "failed", severity: "critical"}
             exp_annotations:
               summary: "Replicas on a are offline."
-              runbook: docs/operations.md#failed-log
+              runbook: docs/troubleshooting.md#failed-replicas
 
   - interval: 1m
     input_series:
@@ -137,7 +137,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", condition: "suspended", severity: "critical"}
             exp_annotations:
               summary: "Replicas on a reject writes. /ready gives the cause."
-              runbook: docs/operations.md#disk-full
+              runbook: docs/troubleshooting.md#disk-full
 
   - interval: 1m
     input_series:
@@ -151,7 +151,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "a has a corrupt replica that was not repaired automatically."
-              runbook: docs/operations.md#corrupt-log
+              runbook: docs/troubleshooting.md#corrupt-replicas
 
   - interval: 1m
     input_series:
@@ -167,7 +167,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "Less than 15% of the data disk of a is free."
-              runbook: docs/operations.md#disk-full
+              runbook: docs/troubleshooting.md#disk-full
 
   - interval: 1m
     input_series:
@@ -183,7 +183,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "The mean fsync time on a is above 0.5 s."
-              runbook: docs/operations.md#slow-disk
+              runbook: docs/troubleshooting.md#slow-disk
 
   - interval: 1m
     input_series:
@@ -205,7 +205,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "a uses more than 80% of its file descriptors."
-              runbook: docs/operations.md#too-many-open-files
+              runbook: docs/troubleshooting.md#too-many-open-files
 
   - interval: 1m
     input_series:
@@ -225,7 +225,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", topic: "orders", partition: "0", severity: "warning"}
             exp_annotations:
               summary: "The LSO of orders-0 does not advance."
-              runbook: docs/operations.md#hanging-transaction
+              runbook: docs/troubleshooting.md#hanging-transactions
 
   - interval: 1m
     input_series:
@@ -253,7 +253,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "warning"}
             exp_annotations:
               summary: "A voter of the controller quorum does not respond."
-              runbook: docs/operations.md#no-quorum
+              runbook: docs/troubleshooting.md#no-active-controller
 
   - interval: 1m
     input_series:
@@ -267,7 +267,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "A broker has returned without the last copy of some partitions."
-              runbook: docs/operations.md#replace-a-disk
+              runbook: docs/cluster-changes.md#replace-a-disk
 
   - interval: 1m
     input_series:
@@ -281,7 +281,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "a has restarted without the only replica of some partitions."
-              runbook: docs/operations.md#replace-a-disk
+              runbook: docs/cluster-changes.md#replace-a-disk
 
   - interval: 1m
     input_series:
@@ -295,7 +295,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "a has found a tiered object missing or corrupt."
-              runbook: docs/tiered-storage.md#lost-objects
+              runbook: docs/troubleshooting.md#lost-objects
 
   - interval: 1m
     input_series:
@@ -309,7 +309,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "a cannot read a tiered object."
-              runbook: docs/tiered-storage.md#unreadable-objects
+              runbook: docs/troubleshooting.md#unreadable-objects
 
   - interval: 1m
     input_series:
@@ -323,7 +323,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "a does not have the cluster's object store."
-              runbook: docs/tiered-storage.md#the-wrong-store
+              runbook: docs/troubleshooting.md#the-wrong-object-store
 
   - interval: 1m
     input_series:
@@ -337,7 +337,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "a cannot use its object store."
-              runbook: docs/tiered-storage.md#failures
+              runbook: docs/troubleshooting.md#a-failing-object-store
 
   - interval: 1m
     input_series:
@@ -481,14 +481,14 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "A broker has returned without the last copy of some partitions."
-              runbook: docs/operations.md#replace-a-disk
+              runbook: docs/cluster-changes.md#replace-a-disk
       - alertname: HighwaterDataLost
         eval_time: 65m
         exp_alerts:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "A broker has returned without the last copy of some partitions."
-              runbook: docs/operations.md#replace-a-disk
+              runbook: docs/cluster-changes.md#replace-a-disk
       - {alertname: HighwaterDataLost, eval_time: 75m}
       - {alertname: HighwaterDataLost, eval_time: 105m}
       - {alertname: HighwaterDataLost, eval_time: 150m}
@@ -506,7 +506,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "A broker has returned without the last copy of some partitions."
-              runbook: docs/operations.md#replace-a-disk
+              runbook: docs/cluster-changes.md#replace-a-disk
       - {alertname: HighwaterDataLost, eval_time: 165m}
 
   # A second loss comes just after a restart, so the count stays 1. The next restart has no loss.
@@ -524,6 +524,118 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "A broker has returned without the last copy of some partitions."
-              runbook: docs/operations.md#replace-a-disk
+              runbook: docs/cluster-changes.md#replace-a-disk
       - {alertname: HighwaterDataLost, eval_time: 145m}
       - {alertname: HighwaterDataLost, eval_time: 155m}
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="went_back"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterMetadataWentBack, eval_time: 9m}
+      - alertname: HighwaterMetadataWentBack
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "went_back", severity: "critical"}
+            exp_annotations:
+              summary: "a knows of a node whose metadata went back in time."
+              runbook: docs/troubleshooting.md#nodes-that-went-back-in-time
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="later_metadata"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterRetentionSuspended, eval_time: 9m}
+      - alertname: HighwaterRetentionSuspended
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "later_metadata", severity: "critical"}
+            exp_annotations:
+              summary: "Retention and compaction are suspended on a, so its disk fills."
+              runbook: docs/troubleshooting.md#suspended-retention-and-compaction
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="rolled_back"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterRolledBack, eval_time: 9m}
+      - alertname: HighwaterRolledBack
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "rolled_back", severity: "critical"}
+            exp_annotations:
+              summary: "a reports that committed records are missing."
+              runbook: docs/troubleshooting.md#unrecovered-replicas
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="unrecovered_copy"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterUnrecoveredCopy, eval_time: 9m}
+      - alertname: HighwaterUnrecoveredCopy
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "unrecovered_copy", severity: "critical"}
+            exp_annotations:
+              summary: "a has quarantined what may be the only copy of committed records."
+              runbook: docs/troubleshooting.md#unrecovered-replicas
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="unrecovered_objects"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterUnrecoveredObjects, eval_time: 9m}
+      - alertname: HighwaterUnrecoveredObjects
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "unrecovered_objects", severity: "critical"}
+            exp_annotations:
+              summary: "a has found objects that the recovery has not seen."
+              runbook: docs/troubleshooting.md#unrecovered-objects
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="later_history"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterLaterHistory, eval_time: 9m}
+      - alertname: HighwaterLaterHistory
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "later_history", severity: "critical"}
+            exp_annotations:
+              summary: "a has found a later history of its cluster in the object store."
+              runbook: docs/troubleshooting.md#a-later-history-in-the-object-store
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="foreign_node"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterForeignNode, eval_time: 9m}
+      - alertname: HighwaterForeignNode
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "foreign_node", severity: "warning"}
+            exp_annotations:
+              summary: "A node of another cluster tries to join a."
+              runbook: docs/troubleshooting.md#nodes-of-another-cluster
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="quarantined"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterQuarantinedCopies, eval_time: 9m}
+      - alertname: HighwaterQuarantinedCopies
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "quarantined", severity: "warning"}
+            exp_annotations:
+              summary: "a keeps quarantined copies, which retention does not delete."
+              runbook: docs/troubleshooting.md#quarantined-copies

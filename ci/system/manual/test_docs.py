@@ -13,6 +13,7 @@ import pytest
 from support.cache import apt
 from support.node import HOST, steady_port
 from support.run import ROOT
+from system.compatibility.releases import RELEASES
 
 FENCE = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
 # A node or a console that the reader leaves running in its own terminal.
@@ -167,10 +168,30 @@ def test_pages_named_in_sources_and_deployment_files_exist():
     assert not [f"{file.relative_to(ROOT)}: {link}" for file, link in links if not exists(link, ROOT / "README.md")]
 
 
+def sections(page: str) -> dict[str, str]:
+    """Returns the text under each heading of a page in docs/, by its anchor."""
+    parts = re.split(r"^##+ ", (ROOT / "docs" / page).read_text(), flags=re.MULTILINE)
+    return {part.partition("\n")[0].lower().replace(" ", "-"): part for part in parts}
+
+
 def test_a_log_line_points_to_the_procedure_that_names_its_event():
-    sections = re.split(r"^## ", (ROOT / "docs/operations.md").read_text(), flags=re.MULTILINE)
-    procedures = {section.partition("\n")[0].lower().replace(" ", "-"): section for section in sections}
-    pointing = re.compile(r'event = "(\w+)"(?:(?!event = ).){0,500}?operations\.md#([\w-]+)', re.DOTALL)
+    pointing = re.compile(r'event = "(\w+)"(?:(?!event = ).){0,500}?docs/(troubleshooting\.md)#([\w-]+)', re.DOTALL)
     links = [link for file in files("node/src/*.rs") for link in pointing.findall(file.read_text())]
     assert links
-    assert not [(event, anchor) for event, anchor in links if f"`{event}`" not in procedures[anchor]]
+    assert not [(event, anchor) for event, page, anchor in links if f"`{event}`" not in sections(page)[anchor]]
+
+
+def test_each_problem_of_the_health_check_has_a_heading_with_its_words():
+    names = re.findall(r'\(\s*"([a-z -]+)",\s*&\[Kind', (ROOT / "client/src/health/problem.rs").read_text())
+    assert "dead brokers" in names
+    assert not [name for name in names if name.replace(" ", "-") not in sections("troubleshooting.md")]
+
+
+@pytest.mark.parametrize("commit", RELEASES.values())
+def test_the_pages_that_a_release_names_in_its_messages_and_alerts_exist(commit):
+    command = ["git", "grep", "-h", "-E", r"docs/[a-z/-]+\.md", commit, "--", "cli/src", "node/src", "core/src", "client/src", "deploy"]
+    lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
+    # Only the developers of a release read its comments, and cli/src/reference.rs is a test.
+    shown = [line for line in lines if not line.lstrip().startswith(("//!", "#")) and "docs/cli.md" not in line]
+    links = {link for line in shown for link in re.findall(r"docs/[\w/-]+\.md(?:#[\w-]+)?", line)}
+    assert not [link for link in sorted(links) if not exists(link, ROOT / "README.md")]

@@ -48,7 +48,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has no contact with the controller quorum."
-          runbook: docs/operations.md#no-quorum
+          runbook: docs/troubleshooting.md#no-active-controller
 
       - alert: HighwaterActiveControllerCount
         expr: sum by (job) (highwater_controller_active) != 1
@@ -57,7 +57,7 @@ groups:
           severity: critical
         annotations:
           summary: "The cluster does not have exactly one active controller."
-          runbook: docs/operations.md#no-quorum
+          runbook: docs/troubleshooting.md#no-active-controller
 
       - alert: HighwaterOfflinePartitions
         expr: max by (job) (highwater_partitions_offline) > 0
@@ -66,7 +66,7 @@ groups:
           severity: critical
         annotations:
           summary: "Some partitions have no leader."
-          runbook: docs/operations.md#offline-partition
+          runbook: docs/troubleshooting.md#offline-partitions
 
       - alert: HighwaterUnderMinIsr
         expr: highwater_partitions_under_min_isr > 0
@@ -75,7 +75,7 @@ groups:
           severity: critical
         annotations:
           summary: "Partitions led by {{ $labels.instance }} reject acks=all produces."
-          runbook: docs/operations.md#offline-partition
+          runbook: docs/troubleshooting.md#offline-partitions
 
       - alert: HighwaterUnderReplicated
         expr: highwater_partitions_under_replicated > 0
@@ -84,7 +84,7 @@ groups:
           severity: warning
         annotations:
           summary: "Partitions led by {{ $labels.instance }} have replicas outside the ISR."
-          runbook: docs/operations.md#offline-partition
+          runbook: docs/troubleshooting.md#offline-partitions
 
       - alert: HighwaterBrokerFenced
         expr: max by (job) (highwater_brokers{state="fenced"}) > 0
@@ -93,7 +93,7 @@ groups:
           severity: warning
         annotations:
           summary: "A broker is fenced."
-          runbook: docs/operations.md#offline-partition
+          runbook: docs/troubleshooting.md#offline-partitions
 
       - alert: HighwaterFailedLog
         expr: highwater_partitions{condition="failed"} > 0
@@ -102,7 +102,7 @@ groups:
           severity: critical
         annotations:
           summary: "Replicas on {{ $labels.instance }} are offline."
-          runbook: docs/operations.md#failed-log
+          runbook: docs/troubleshooting.md#failed-replicas
 
       - alert: HighwaterWritesSuspended
         expr: highwater_partitions{condition="suspended"} > 0
@@ -111,7 +111,7 @@ groups:
           severity: critical
         annotations:
           summary: "Replicas on {{ $labels.instance }} reject writes. /ready gives the cause."
-          runbook: docs/operations.md#disk-full
+          runbook: docs/troubleshooting.md#disk-full
 
       - alert: HighwaterCorruptLog
         expr: highwater_partitions_rotten > 0
@@ -120,7 +120,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has a corrupt replica that was not repaired automatically."
-          runbook: docs/operations.md#corrupt-log
+          runbook: docs/troubleshooting.md#corrupt-replicas
 
       - alert: HighwaterSilentVoter
         expr: max by (job) (highwater_voters_silent) > 0
@@ -129,7 +129,7 @@ groups:
           severity: warning
         annotations:
           summary: "A voter of the controller quorum does not respond."
-          runbook: docs/operations.md#no-quorum
+          runbook: docs/troubleshooting.md#no-active-controller
 
       # increase() needs a sample from before the loss. The second case is a count that Prometheus did not know an hour ago.
       # The third is a node that has restarted, and has reached its former count before its first scrape.
@@ -147,7 +147,7 @@ groups:
           severity: critical
         annotations:
           summary: "A broker has returned without the last copy of some partitions."
-          runbook: docs/operations.md#replace-a-disk
+          runbook: docs/cluster-changes.md#replace-a-disk
 
       - alert: HighwaterLostReplica
         expr: highwater_replicas_lost > 0
@@ -156,7 +156,80 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has restarted without the only replica of some partitions."
-          runbook: docs/operations.md#replace-a-disk
+          runbook: docs/cluster-changes.md#replace-a-disk
+
+      # The other kinds of highwater_findings have gauges and rules of their own.
+      - alert: HighwaterMetadataWentBack
+        expr: highwater_findings{kind="went_back"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} knows of a node whose metadata went back in time."
+          runbook: docs/troubleshooting.md#nodes-that-went-back-in-time
+
+      - alert: HighwaterRetentionSuspended
+        expr: highwater_findings{kind="later_metadata"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Retention and compaction are suspended on {{ $labels.instance }}, so its disk fills."
+          runbook: docs/troubleshooting.md#suspended-retention-and-compaction
+
+      - alert: HighwaterRolledBack
+        expr: highwater_findings{kind="rolled_back"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} reports that committed records are missing."
+          runbook: docs/troubleshooting.md#unrecovered-replicas
+
+      - alert: HighwaterUnrecoveredCopy
+        expr: highwater_findings{kind="unrecovered_copy"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has quarantined what may be the only copy of committed records."
+          runbook: docs/troubleshooting.md#unrecovered-replicas
+
+      - alert: HighwaterUnrecoveredObjects
+        expr: highwater_findings{kind="unrecovered_objects"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has found objects that the recovery has not seen."
+          runbook: docs/troubleshooting.md#unrecovered-objects
+
+      - alert: HighwaterLaterHistory
+        expr: highwater_findings{kind="later_history"} > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has found a later history of its cluster in the object store."
+          runbook: docs/troubleshooting.md#a-later-history-in-the-object-store
+
+      - alert: HighwaterForeignNode
+        expr: highwater_findings{kind="foreign_node"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node of another cluster tries to join {{ $labels.instance }}."
+          runbook: docs/troubleshooting.md#nodes-of-another-cluster
+
+      - alert: HighwaterQuarantinedCopies
+        expr: highwater_findings{kind="quarantined"} > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps quarantined copies, which retention does not delete."
+          runbook: docs/troubleshooting.md#quarantined-copies
 
       - alert: HighwaterLostObject
         expr: highwater_remote_partitions_lost > 0
@@ -165,7 +238,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has found a tiered object missing or corrupt."
-          runbook: docs/tiered-storage.md#lost-objects
+          runbook: docs/troubleshooting.md#lost-objects
 
       - alert: HighwaterUnreadableObject
         expr: highwater_remote_partitions_unreadable > 0
@@ -174,7 +247,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot read a tiered object."
-          runbook: docs/tiered-storage.md#unreadable-objects
+          runbook: docs/troubleshooting.md#unreadable-objects
 
       - alert: HighwaterWrongStore
         expr: highwater_remote_store_wrong > 0
@@ -183,7 +256,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} does not have the cluster's object store."
-          runbook: docs/tiered-storage.md#the-wrong-store
+          runbook: docs/troubleshooting.md#the-wrong-object-store
 
       - alert: HighwaterStoreFailing
         expr: highwater_remote_store_failing > 0
@@ -192,7 +265,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot use its object store."
-          runbook: docs/tiered-storage.md#failures
+          runbook: docs/troubleshooting.md#a-failing-object-store
 
       - alert: HighwaterSharedStore
         expr: highwater_remote_other_histories > 0
@@ -228,7 +301,7 @@ groups:
           severity: warning
         annotations:
           summary: "Less than 15% of the data disk of {{ $labels.instance }} is free."
-          runbook: docs/operations.md#disk-full
+          runbook: docs/troubleshooting.md#disk-full
 
       - alert: HighwaterSlowDisk
         expr: rate(highwater_sync_seconds_sum[5m]) / rate(highwater_sync_seconds_count[5m]) > 0.5
@@ -237,7 +310,7 @@ groups:
           severity: warning
         annotations:
           summary: "The mean fsync time on {{ $labels.instance }} is above 0.5 s."
-          runbook: docs/operations.md#slow-disk
+          runbook: docs/troubleshooting.md#slow-disk
 
       - alert: HighwaterOpenFiles
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) highwater_info
@@ -246,7 +319,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} uses more than 80% of its file descriptors."
-          runbook: docs/operations.md#too-many-open-files
+          runbook: docs/troubleshooting.md#too-many-open-files
 
       # Keep "for" above transaction.max.timeout.ms, which is 15 minutes by default.
       - alert: HighwaterHangingTransaction
@@ -258,7 +331,7 @@ groups:
           severity: warning
         annotations:
           summary: "The LSO of {{ $labels.topic }}-{{ $labels.partition }} does not advance."
-          runbook: docs/operations.md#hanging-transaction
+          runbook: docs/troubleshooting.md#hanging-transactions
 
       - alert: HighwaterConsumerLag
         expr: max by (job, group, topic) (highwater_group_lag_seconds) > 300
