@@ -166,11 +166,7 @@ impl Broker {
             }
         }
         if joined {
-            self.replicas.on_registered(
-                turn,
-                &self.session.earlier_bookmarks,
-                self.session.is_put_back,
-            );
+            self.open_replicas(turn);
             self.announce(turn);
         } else {
             for &(topic, number) in &delta.partitions {
@@ -229,16 +225,21 @@ impl Broker {
         let updates_roles = true;
         mutant!(RestoredIgnored => updates_roles = false);
         if joined {
-            self.replicas.on_registered(
-                turn,
-                &self.session.earlier_bookmarks,
-                self.session.is_put_back,
-            );
+            self.open_replicas(turn);
         } else if updates_roles {
             self.replicas.on_all_partitions(turn);
         }
         self.session.on_metadata(turn, &mut self.replicas);
         self.on_topics(turn);
+    }
+
+    /// Compares the data directory with the metadata that has this process's registration, and opens the logs.
+    fn open_replicas(&mut self, turn: &mut Turn<'_>) {
+        let bookmarks = &self.session.earlier_bookmarks;
+        // The driver reports this only once all logs are open, and retention may start before that.
+        turn.evidence.has_newer_logs |= turn.image.lacks_any_bookmark(bookmarks);
+        self.session.is_put_back |= turn.image.has_run_elsewhere(turn.me(), bookmarks);
+        (self.replicas).on_registered(turn, bookmarks, self.session.is_put_back);
     }
 
     /// True if the metadata says, as news, that this run of the broker is registered.

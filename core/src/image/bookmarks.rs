@@ -3,13 +3,10 @@
 //! A snapshot of a running node's volume looks like a crash. So a broker that writes records keeps storing a bookmark, the index of its
 //! metadata, and the controller records it once it is durable. A directory with an earlier bookmark is an old copy.
 
-use alloc::string::String;
-
 use super::lineage::Lineage;
 use super::state::Image;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::ids::{BrokerId, MetaIndex};
-use crate::remote::Marker;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Bookmark {
@@ -70,38 +67,10 @@ impl Image {
         }
     }
 
-    /// Returns how far a directory with these [bookmarks](Self::bookmark) has followed this history, if they show that.
-    pub(crate) fn index_of_bookmarks(&self, bookmarks: &[String]) -> Option<MetaIndex> {
-        let latest_in = |prefix: &str| {
-            let found = bookmarks.iter().filter(|it| it.starts_with(prefix));
-            found
-                .filter_map(|it| match Marker::parse(it)? {
-                    Marker::History(at, _) => Some(at.index),
-                    _ => None,
-                })
-                .max()
-        };
-        latest_in(&Marker::directory(self.cluster_id?)).or_else(|| {
-            // A recovered cluster continues the indexes of its ancestors, up to this point.
-            let point = self.lineage.recovery_point.as_ref()?;
-            let index =
-                latest_in(&Marker::directory(point.cluster_id)).or_else(|| latest_in(""))?;
-            Some(index.min(point.index))
-        })
-    }
-
     /// Returns a broker's bookmark, if it is later than `index`.
     pub(crate) fn bookmark_after(&self, broker: BrokerId, index: MetaIndex) -> Option<Bookmark> {
         let bookmark = self.lineage.bookmarks.get(&broker);
         bookmark.copied().filter(|bookmark| bookmark.index > index)
-    }
-
-    /// Returns true if a broker has run on another directory since it wrote these bookmarks, and has reported none since. Unstable.
-    #[doc(hidden)]
-    pub fn has_run_elsewhere(&self, broker: BrokerId, bookmarks: &[String]) -> bool {
-        self.index_of_bookmarks(bookmarks)
-            .and_then(|found| self.bookmark_after(broker, found))
-            .is_some_and(|expected| expected.is_replaced)
     }
 
     /// Returns true if a broker's bookmark of `index` has yet to be recorded.

@@ -1,10 +1,10 @@
 //! Tells this cluster from its copies.
 //!
 //! A copy of the data directories has the same cluster id, and from its start on another history of commands. Each controller process
-//! proposes under a random boot id, so a command's id identifies one point of one history.
+//! proposes under a random boot id, so a command's id identifies one point of one history. `history.rs` compares such points.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
-use alloc::string::{String, ToString};
+use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -15,12 +15,11 @@ use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_
 use crate::config::Config;
 use crate::ids::{BrokerId, Epoch, Offset, ProposalId};
 use crate::names::TRANSACTIONS_TOPIC;
-use crate::remote::{Fork, Marker, Position};
 use crate::time::Wall;
 use crate::wire::live::ElectedEndRecord;
 use crate::wire::{Str, Uuid};
 
-/// The runs of commands that the image remembers. A point before them counts as another history's.
+/// The runs of commands that the image remembers.
 pub(super) const MAX_RUNS: usize = 1_000;
 
 /// Metadata that is recovered may be older than the logs. It skips this many leader epochs, and producer ids, that they may contain.
@@ -149,83 +148,6 @@ impl Image {
     /// excludes no cluster that was founded without it.
     pub fn excludes_cluster_id(&self, configured: &str) -> bool {
         self.lineage.is_id_configured && self.lineage.public_id.as_deref() != Some(configured)
-    }
-
-    /// Returns the present point of the history, from the feature level on that tracks it.
-    pub(crate) fn position(&self) -> Option<Position> {
-        let (boot, sequence) = self.lineage.latest?;
-        Some(Position {
-            index: self.index,
-            boot,
-            sequence,
-        })
-    }
-
-    /// Returns true if this image's history has passed through `position`.
-    pub(crate) fn descends_from(&self, position: Position) -> bool {
-        let mut runs = self.lineage.earlier.iter().chain(&self.lineage.latest);
-        runs.any(|&(boot, last)| boot == position.boot && position.sequence <= last)
-    }
-
-    /// Returns a text that names the present point of this cluster's history, for [`Self::lacks_bookmark`]. Unstable.
-    #[doc(hidden)]
-    pub fn bookmark(&self) -> Option<String> {
-        Some(Marker::History(self.position()?, None).key(self.cluster_id?))
-    }
-
-    /// Returns true if a [`Self::bookmark`] is of this cluster, but not of this image's history. Unstable.
-    #[doc(hidden)]
-    pub fn lacks_bookmark(&self, bookmark: &str) -> bool {
-        let is_own =
-            (self.cluster_id).is_some_and(|id| bookmark.starts_with(&Marker::directory(id)));
-        is_own
-            && matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if !self.descends_from(at))
-    }
-
-    /// Returns an image with only what bookmarks need. Unstable.
-    #[doc(hidden)]
-    pub fn history(&self) -> Self {
-        let (latest, earlier) = (self.lineage.latest, Arc::clone(&self.lineage.earlier));
-        Self {
-            cluster_id: self.cluster_id,
-            index: self.index,
-            lineage: Lineage {
-                latest,
-                earlier,
-                recovery_point: self.lineage.recovery_point.clone(),
-                ..Lineage::default()
-            },
-            ..Self::default()
-        }
-    }
-
-    /// Returns the history markers among these keys, unless they and this image can all belong to one history. Unstable.
-    #[doc(hidden)]
-    pub fn fork_among<'a>(&self, keys: impl Iterator<Item = &'a str>) -> Option<Fork> {
-        let markers = keys.filter_map(|key| match Marker::parse(key)? {
-            Marker::History(at, writer) => Some((at, writer.is_some(), key)),
-            _ => None,
-        });
-        let (own, others): (Vec<_>, Vec<_>) = markers.partition(|(at, ..)| self.descends_from(*at));
-        // A history deletes its earlier markers of each form, but may have stopped just before. Two histories never continue one
-        // controller's run.
-        let has_several_runs = [false, true].into_iter().any(|has_writer| {
-            let is_of_form = |marker: &&(Position, bool, &str)| marker.1 == has_writer;
-            let latest = own
-                .iter()
-                .filter(is_of_form)
-                .max_by_key(|(at, ..)| at.index);
-            let markers = others.iter().filter(is_of_form).chain(latest);
-            BTreeSet::from_iter(markers.map(|(at, ..)| at.boot)).len() > 1
-        });
-        let names = |markers: &[(Position, bool, &str)]| {
-            markers.iter().map(|(.., key)| key.to_string()).collect()
-        };
-        let has_passed_other = others.iter().any(|(at, ..)| at.index <= self.index);
-        (has_several_runs || has_passed_other).then(|| Fork {
-            own_markers: names(&own),
-            other_markers: names(&others),
-        })
     }
 
     /// Returns a partition that awaits its first leader after a recovery, if it had a complete replica.
@@ -413,11 +335,7 @@ mod tests {
     use super::*;
     use crate::command::{Command, Record};
 
-    fn apply(image: &mut Image, boot: u64, seq: u64) -> Position {
-        apply_records(image, boot, seq, Vec::new())
-    }
-
-    fn apply_records(image: &mut Image, boot: u64, seq: u64, records: Vec<Record>) -> Position {
+    fn apply_records(image: &mut Image, boot: u64, seq: u64, records: Vec<Record>) {
         let command = Command {
             id: ProposalId {
                 broker: BrokerId(1),
@@ -429,7 +347,6 @@ mod tests {
             records,
         };
         image.apply_command(crate::ids::MetaIndex(image.index.0 + 1), &command);
-        image.position().unwrap()
     }
 
     #[test]
@@ -479,60 +396,5 @@ mod tests {
         assert_eq!(skip_epochs(5_000_000, 3), 5_000_000);
         let attempts = [5_000_001, 5_000_060, 5_000_120].map(|now| skip_epochs(now, 5_000_003));
         assert_eq!(attempts, [5_200_001, 5_100_060, 5_100_120]);
-    }
-
-    #[test]
-    fn markers_tell_a_fork_from_a_continuation() {
-        let mut backup = Image::default();
-        (backup.features).insert(METADATA_VERSION.into(), RECOVERY_METADATA_VERSION);
-        let shared = [apply(&mut backup, 6, 1), apply(&mut backup, 7, 1)];
-        let (mut original, mut copy) = (backup.clone(), backup.clone());
-        let (first, second) = (apply(&mut original, 7, 2), apply(&mut original, 7, 3));
-        let other = apply(&mut copy, 8, 1);
-        let is_fork = |image: &Image, markers: &[Position]| {
-            let keys = Vec::from_iter(
-                markers
-                    .iter()
-                    .map(|at| Marker::History(*at, None).key(Uuid([1; 16]))),
-            );
-            image.fork_among(keys.iter().map(String::as_str)).is_some()
-        };
-        assert!(!is_fork(&backup, &[shared[0], shared[1], first, second]));
-        assert!(
-            [&backup, &copy, &original]
-                .iter()
-                .all(|image| is_fork(image, &[second, other]))
-        );
-        // The copy has not reached the store.
-        assert!(is_fork(&copy, &[first]));
-        // The marker without a broker's id may be from an earlier run of the same history.
-        let later = Marker::History(apply(&mut original, 9, 1), Some(BrokerId(2)));
-        for (marker, is_fork) in [
-            (Marker::History(second, None), false),
-            (Marker::History(other, Some(BrokerId(3))), true),
-        ] {
-            let keys = [later, marker].map(|marker| marker.key(Uuid([1; 16])));
-            assert_eq!(
-                backup.fork_among(keys.iter().map(String::as_str)).is_some(),
-                is_fork
-            );
-        }
-    }
-
-    #[test]
-    fn a_copy_shares_only_the_history_before_it_was_taken() {
-        let mut original = Image::default();
-        original
-            .features
-            .insert(METADATA_VERSION.into(), RECOVERY_METADATA_VERSION);
-        let shared = [apply(&mut original, 7, 1), apply(&mut original, 8, 1)];
-        let mut copy = Image::decode(original.encode().unwrap()).unwrap();
-        assert_eq!(copy, original);
-        // The original's controller keeps running, as after a volume snapshot.
-        let later = [apply(&mut original, 8, 2), apply(&mut copy, 9, 1)];
-        for (image, expected) in [(original, [true, false]), (copy, [false, true])] {
-            assert!(shared.iter().all(|one| image.descends_from(*one)));
-            assert_eq!(later.map(|one| image.descends_from(one)), expected);
-        }
     }
 }

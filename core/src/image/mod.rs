@@ -6,6 +6,7 @@ mod eligible;
 mod extension;
 mod features;
 mod format0;
+mod history;
 mod internal_topics;
 mod lineage;
 mod names;
@@ -21,6 +22,7 @@ pub(crate) use configs::{
     refusal,
 };
 pub use configs::{ResourceType, addresses, broker_synonym, is_valid_topic_config};
+pub(crate) use history::{Place, Point};
 pub(crate) use internal_topics::usable_brokers;
 pub(crate) use lineage::{ElectedEnd, FormerLog, Recovering, skip_epochs};
 pub(crate) use names::{illegal_name, is_reserved};

@@ -1,4 +1,4 @@
-//! Tells whether a restore or `highwater recover` has left out a part of some node's former metadata.
+//! What `highwater recover` has started from, and how a node's former metadata differs from the cluster's.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -10,7 +10,6 @@ use super::lineage::{CommandId, MAX_RUNS};
 use super::state::Image;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::ids::{BrokerId, MetaIndex};
-use crate::remote::{Marker, Position};
 use crate::wire::live::LaterMetadataRecord;
 use crate::wire::{Str, Uuid};
 
@@ -37,7 +36,7 @@ impl Image {
     }
 
     /// Covers the same configs as [`Self::differing_configs`].
-    fn configs_crc(&self) -> u32 {
+    pub(super) fn configs_crc(&self) -> u32 {
         let topics = self
             .topics
             .iter()
@@ -55,7 +54,7 @@ impl Image {
         crc
     }
 
-    fn all_runs(&self) -> Vec<CommandId> {
+    pub(super) fn all_runs(&self) -> Vec<CommandId> {
         let inherited = self
             .lineage
             .recovery_point
@@ -82,26 +81,6 @@ impl Image {
             .then_some(source)
     }
 
-    /// Returns true if neither this cluster nor one that it was recovered from has passed a [bookmark](Self::bookmark). Unstable.
-    #[doc(hidden)]
-    pub fn has_never_passed(&self, bookmark: &str) -> bool {
-        let Some(Marker::History(at, _)) = Marker::parse(bookmark) else {
-            return false;
-        };
-        !(self.all_runs().iter()).any(|&(boot, last)| boot == at.boot && at.sequence <= last)
-    }
-
-    /// As [`Self::has_never_passed`], but false for a bookmark that may precede the history that the image remembers. Unstable.
-    #[doc(hidden)]
-    pub fn is_foreign_bookmark(&self, bookmark: &str) -> bool {
-        // Each run has at least one entry.
-        let is_recent = |at: Position| at.index.0.saturating_add(MAX_RUNS as u64) > self.index.0;
-        self.has_never_passed(bookmark)
-            && (self.has_recovery_point() || self.lacks_bookmark(bookmark))
-            && (self.all_runs().len() < MAX_RUNS
-                || matches!(Marker::parse(bookmark), Some(Marker::History(at, _)) if is_recent(at)))
-    }
-
     pub(super) fn apply_later_metadata(&mut self, record: &LaterMetadataRecord) {
         let (nodes, id) = (&mut self.lineage.later_metadata, BrokerId(record.node_id));
         nodes.remove(&id);
@@ -117,53 +96,6 @@ impl Image {
     /// Returns true if the controller has yet to record whether a node has evidence of later metadata.
     pub(crate) fn is_later_metadata_unrecorded(&self, node: BrokerId, is_reported: bool) -> bool {
         self.lineage.later_metadata.contains(&node) != is_reported
-    }
-
-    /// Returns true if this cluster lacks a part of `former`'s history, and that may have lost records.
-    ///
-    /// Nodes that stop one after another always differ by their last entries, so those alone do not count. Unstable.
-    #[doc(hidden)]
-    pub fn lacks_history_of(&self, former: &Self) -> bool {
-        let Some(shared) = former.last_index_within(&self.all_runs()) else {
-            // A recovery below feature level 4 keeps no history, but the level never falls.
-            return former.metadata_version() > self.metadata_version()
-                || former.cluster_id != self.cluster_id && self.lacks_partitions_of(former);
-        };
-        // The first write after that point has a bookmark of that very index.
-        let before = MetaIndex(shared.0.saturating_sub(1));
-        let has_run_since = former.brokers.iter().any(|(&id, broker)| {
-            broker.epoch > shared.0 as i64 || former.bookmark_after(id, before).is_some()
-        });
-        let has_other_configs = match &self.lineage.recovery_point {
-            Some(point) if former.cluster_id == Some(point.cluster_id) => {
-                former.configs_crc() != point.configs_crc
-            }
-            _ => !self.differing_configs(former).is_empty(),
-        };
-        shared < former.index
-            && (has_run_since || has_other_configs || self.lacks_partitions_of(former))
-    }
-
-    /// Returns the index up to which this history is that of `runs`, unless they share nothing. A refused proposal has used a sequence
-    /// number too, so the result can be somewhat early.
-    fn last_index_within(&self, runs: &[CommandId]) -> Option<MetaIndex> {
-        let mut index = self.index.0;
-        for (boot, last) in self.all_runs().into_iter().rev() {
-            match runs.iter().rfind(|run| run.0 == boot) {
-                Some(&(_, shared)) => {
-                    return Some(MetaIndex(index.saturating_sub(last.saturating_sub(shared))));
-                }
-                None => index = index.saturating_sub(last),
-            }
-        }
-        None
-    }
-
-    fn lacks_partitions_of(&self, other: &Self) -> bool {
-        other.topics.values().any(|topic| {
-            self.topic_by_id(topic.id)
-                .is_none_or(|(_, own)| own.partitions.len() < topic.partitions.len())
-        })
     }
 
     /// Returns true if `other` lists objects in its own directory that this cluster may not list. Unstable.
@@ -225,6 +157,7 @@ mod tests {
     use crate::command::{LATEST_METADATA_VERSION, METADATA_VERSION, Record};
     use crate::ids::ProposalId;
     use crate::image::Delta;
+    use crate::remote::Marker;
     use crate::wire::live::{BookmarkRecord, BrokerRecord, TopicRecord};
     use crate::{Config, Wall};
 

@@ -41,7 +41,7 @@ pub(crate) struct Session {
     pub(crate) recovered_at: Option<u64>,
     /// The bookmarks that earlier processes have left in the data directory.
     pub(crate) earlier_bookmarks: Vec<String>,
-    /// An earlier process has found that the directory was put back, and has not compared all of its logs.
+    /// This process has found that the directory was put back, or an earlier one has, and has not compared all of its logs.
     pub(crate) is_put_back: bool,
     /// This process's latest.
     pub(crate) bookmark: Option<MetaIndex>,

@@ -209,6 +209,13 @@ impl Node {
         self.has_caught_up
     }
 
+    /// Returns true if the broker [had run elsewhere](Image::has_run_elsewhere) since it wrote its logs. Valid once it has registered.
+    /// Unstable.
+    #[doc(hidden)]
+    pub fn was_put_back(&self) -> bool {
+        self.broker.session.is_put_back
+    }
+
     /// Returns the ACLs, credentials and quotas, or `None` while they may be older than the node's start.
     pub fn security(&self) -> Option<&Security> {
         self.has_caught_up.then_some(&self.image.security)

@@ -119,11 +119,7 @@ impl Check {
         compared: &mut BTreeSet<String>,
     ) -> io::Result<()> {
         // Only a recovery ends this, so it is reported at every start.
-        if self
-            .bookmarks
-            .iter()
-            .any(|it| self.image.lacks_bookmark(it))
-        {
+        if self.image.lacks_any_bookmark(&self.bookmarks) {
             self.on_later(UNKNOWN, None);
         }
         let mut lost = self.bookmarks.clone();

@@ -224,11 +224,7 @@ impl Shard {
 
     /// Compares the data directory with the metadata, once all logs are open.
     fn check_bookmarks(&mut self) {
-        let former = self.own.bookmark.check(
-            self.node.image(),
-            self.own.settings.config.broker,
-            self.own.events.clone(),
-        );
+        let former = self.own.bookmark.check(&self.node, self.own.events.clone());
         self.storage.quarantine_strays(former);
         if self.own.bookmark.is_lacking {
             tracing::error!(

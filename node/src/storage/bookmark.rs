@@ -134,18 +134,13 @@ impl Bookmark {
 
     /// Looks for the earlier bookmarks in metadata that is up to date. Unless that lacks one, new ones replace them from now on.
     /// Returns the files of the clusters that this one was recovered from, for [`super::unrecovered::watch`].
-    pub(crate) fn check(
-        &mut self,
-        image: &Image,
-        me: BrokerId,
-        written: Sender<Event>,
-    ) -> Vec<String> {
-        let is_marked = self.is_put_back;
-        self.is_put_back |= image.has_run_elsewhere(me, &self.reached());
+    pub(crate) fn check(&mut self, node: &Node, written: Sender<Event>) -> Vec<String> {
+        let (image, is_marked) = (node.image(), self.is_put_back);
+        self.is_put_back = node.was_put_back();
         let prefix = format!("{}{SEPARATOR}", image.cluster_id.unwrap_or_default());
         let (own, former): (Vec<_>, Vec<_>) =
             (self.earlier.drain(..)).partition(|bookmark| bookmark.starts_with(&prefix));
-        self.is_lacking = own.iter().any(|bookmark| image.lacks_bookmark(bookmark));
+        self.is_lacking = image.lacks_any_bookmark(&own);
         if !self.is_lacking {
             let (writer, queue) = mpsc::unbounded_channel();
             task::spawn(write(self.data.clone(), own, is_marked, queue, written));

@@ -31,7 +31,7 @@ impl History {
     /// Only the first call counts. If the metadata lacks one of the data directory's `bookmarks`, the whole node has its own report.
     pub(crate) fn begin(&self, image: &Image, bookmarks: &[String]) {
         self.0.get_or_init(|| {
-            let is_current = !bookmarks.iter().any(|it| image.lacks_bookmark(it));
+            let is_current = !image.lacks_any_bookmark(bookmarks);
             let left_out = bookmarks.iter().filter(|it| image.has_never_passed(it));
             is_current.then(|| Known {
                 image: image.history(),

@@ -37,10 +37,7 @@ pub(crate) enum Removal {
 impl Removal {
     /// Classifies what a snapshot lacks of the image `before` it.
     pub(crate) fn by_snapshot(turn: &Turn<'_>, before: &Image) -> Self {
-        let continues = before
-            .position()
-            .is_some_and(|position| turn.image.descends_from(position));
-        match continues {
+        match turn.image.descends_from(before) {
             true => Self::Recorded,
             false => Self::Absent,
         }

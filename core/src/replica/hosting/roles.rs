@@ -235,18 +235,15 @@ impl Replicas {
     }
 
     /// Handles this process's registration, and opens the logs. After a crash, a replica that shares the ISR with another is unverified.
-    /// `bookmarks` and `is_put_back` are what earlier processes have left in the data directory.
+    /// `bookmarks` are what earlier processes have left in the data directory. It `was_put_back` if the broker has run on another since.
     pub(crate) fn on_registered(
         &mut self,
         turn: &mut Turn<'_>,
         bookmarks: &[String],
-        is_put_back: bool,
+        was_put_back: bool,
     ) {
-        // The driver reports this only once all logs are open, and retention may start before that.
-        turn.evidence.has_newer_logs |= bookmarks.iter().any(|it| turn.image.lacks_bookmark(it));
         check_directory(turn, bookmarks);
         // If a restore was undone, the logs have records that no leader has seen.
-        let was_put_back = is_put_back || turn.image.has_run_elsewhere(turn.me(), bookmarks);
         if was_put_back {
             self.continuity.on_directory_replaced();
         }

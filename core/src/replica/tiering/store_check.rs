@@ -13,7 +13,7 @@ use super::{Tiering, UploadState, unexpected};
 use crate::config::Config;
 use crate::effect::Effect;
 use crate::ids::{BrokerId, LogId, Offset};
-use crate::image::Image;
+use crate::image::{Image, Place, Point};
 use crate::mutant;
 use crate::note::Notice;
 use crate::probe;
@@ -388,7 +388,10 @@ impl StoreCheck {
             ([Vec::new(), Vec::new()], BTreeSet::new(), BTreeSet::new());
         for key in keys {
             match Marker::parse(&key) {
-                Some(Marker::History(at, writer)) if image.descends_from(at) => {
+                Some(Marker::History(at, writer))
+                    if Point::of_marker(&key)
+                        .is_some_and(|(point, _)| image.place(point) == Place::Own) =>
+                {
                     own[usize::from(writer.is_some())].push((at, key))
                 }
                 Some(Marker::History(at, _))
