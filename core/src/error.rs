@@ -190,7 +190,8 @@ pub enum Fault {
         /// This log's high watermark.
         hw: Offset,
     },
-    /// An administrator had a replica lead that was not in sync (KIP-460), and lacks what is here.
+    /// The log may have acknowledged records that the leader lacks, so it is quarantined and not truncated. That follows an unclean
+    /// election (KIP-460), a recovery, a leader's rollback, or the return of a directory that had been replaced.
     Overruled {
         /// Where the leader's log parts from this one.
         leader_end: Offset,

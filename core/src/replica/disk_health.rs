@@ -7,12 +7,11 @@ use alloc::collections::BTreeSet;
 use core::time::Duration;
 
 use super::following::Following;
-use super::lifecycle::State;
 use super::maintenance::fsync_timeout;
 use super::partition::Partition;
 use super::table::ReplicaTable;
-use crate::effect::{Effect, SegmentOp};
-use crate::error::{Fault, Lack};
+use crate::effect::Effect;
+use crate::error::Lack;
 use crate::ids::{LogId, SegmentId};
 use crate::log::Log;
 use crate::mutant;
@@ -115,37 +114,11 @@ impl DiskHealth {
     /// Quarantines a failed log, and starts to replicate it again, once this broker has left the ISR and another leads. From then on the
     /// replica is like one on a replaced disk.
     pub(super) fn maybe_quarantine(&mut self, turn: &mut Turn<'_>, partition: &mut Partition) {
-        let (id, topic_id) = (partition.id, partition.topic_id);
-        let Some(image) = turn.image.partition(topic_id, partition.number) else {
-            return;
-        };
-        let is_dispensable = !image.isr.contains(&turn.me()) && image.leader.is_some();
-        mutant!(RefillInSync => is_dispensable = true);
-        let overruled = match partition.state() {
-            State::Failed(Fault::Overruled { .. }) => true,
-            // The log may be intact, with the records of another recovery.
-            State::Failed(Fault::Ahead { .. }) => image.was_recovered_since(0),
-            _ => false,
-        };
-        if !is_dispensable || !partition.quarantine() {
-            return;
+        if partition.quarantine_if_dispensable(turn) {
+            self.offline.remove(&partition.id);
+            self.rebuilding.insert(partition.id);
+            mutant!(AnewCountsAsBefore => self.rebuilding.remove(&partition.id));
         }
-        self.offline.remove(&id);
-        self.rebuilding.insert(id);
-        mutant!(AnewCountsAsBefore => self.rebuilding.remove(&id));
-        let folder = partition.folder();
-        turn.note(Note::LogRefilled {
-            log: id,
-            folder: folder.clone(),
-        });
-        turn.push(Effect::Segment(
-            id,
-            SegmentOp::Refill {
-                folder,
-                topic_id,
-                overruled,
-            },
-        ));
     }
 
     /// Records that a follower has reached its leader's high watermark.

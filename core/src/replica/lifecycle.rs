@@ -34,7 +34,7 @@ use crate::mutant;
 /// | Any with an open log | [`close_for_truncation`](Partition::close_for_truncation) | `Opening` | Divergence, a failed write or a lost index. |
 /// | Any | `fail` | `Failed` | See [`Fault`]. |
 /// | `Failed` | [`close_for_truncation`](Partition::close_for_truncation) | `Opening` | The log had diverged, and there is a new leader epoch. |
-/// | `Failed` | [`quarantine`](Partition::quarantine) | `Opening` | The log is corrupt or lost an unclean election, and the ISR no longer has it. |
+/// | `Failed` | [`quarantine`](Partition::quarantine) | `Opening` | The log is corrupt or [overruled](Fault::Overruled), and the ISR no longer has it. |
 ///
 /// Only a `Leader` serves clients. [`Partition::unavailable`] gives the error code for the other phases.
 ///
@@ -394,7 +394,7 @@ impl Partition {
 
     /// Gives up a failed log, so that an empty one can be opened in its place and replicated from the leader.
     ///
-    /// Returns false, and changes nothing, unless the log is corrupt or lost an unclean election. Also returns false if the
+    /// Returns false, and changes nothing, unless the log is corrupt or [overruled](Fault::Overruled). Also returns false if the
     /// replacement of a log that failed recovery fails recovery too, before it has caught up.
     pub fn quarantine(&mut self) -> bool {
         match self.state {

@@ -4,6 +4,7 @@
 //!
 //! | Part | Job | Also uses |
 //! | --- | --- | --- |
+//! | `history` | Decides every quarantine, and reports every rollback. The other parts ask it before they discard records. | `maintenance` |
 //! | `append` | Validates and appends batches | |
 //! | `maintenance` | Checkpoints, retention, compaction and the scrubber | |
 //! | `leading` | The ISR, the high watermark, followers' fetch sessions and the leader's lease | `maintenance` |
@@ -18,6 +19,7 @@ mod append;
 mod deprecated;
 mod disk_health;
 mod following;
+mod history;
 mod hosting;
 mod leading;
 mod lifecycle;
@@ -31,7 +33,7 @@ mod tiering;
 pub(crate) use append::{Accepted, Acks, Rejected};
 pub use append::{Admissions, Strangers};
 pub use following::{Follower, parting};
-pub(crate) use hosting::Removal;
+pub(crate) use history::Removal;
 pub use hosting::Replicas;
 pub(crate) use leading::{
     INCREMENTAL_FETCH, SessionState, divergence, has_longer_log, is_tail_unverifiable,

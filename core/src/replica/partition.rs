@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use super::append::Pipelines;
 use super::following::EpochCheck;
+use super::history::Provenance;
 use super::lifecycle::{Lifecycle, Role, State};
 use super::maintenance::Checkpoints;
 use super::settings::Settings;
@@ -79,6 +80,7 @@ pub struct Partition {
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
     stuck: Option<(Offset, bool)>,
     pub(super) epoch_check: EpochCheck,
+    pub(super) provenance: Provenance,
     pub(super) pipelines: Pipelines,
     /// The log was quarantined since the broker started.
     was_rebuilt: bool,
@@ -126,6 +128,7 @@ impl Partition {
             copied_in_epoch: None,
             stuck: None,
             epoch_check: EpochCheck::default(),
+            provenance: Provenance::default(),
             was_rebuilt: false,
             isr_history: IsrHistory::Unknown,
             pipelines: Default::default(),

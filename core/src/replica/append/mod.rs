@@ -62,7 +62,7 @@ impl<'a> Appender<'a> {
         batch: Batch,
     ) {
         let partition = &mut *self.partition;
-        partition.epoch_check.finish();
+        partition.finish_epoch_check();
         partition.update_checkpoints(|state| state.on_append(batch.len(), &placement));
         // Retention stops at the first open transaction, so a full disk may stay full until that ends.
         let urgent = batch.header().is_control() || partition.topic == TRANSACTIONS_TOPIC;

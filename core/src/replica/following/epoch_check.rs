@@ -32,18 +32,6 @@ pub(in crate::replica) struct EpochCheck {
     step: Step,
     /// Where the log's checkpoint ended when the broker started, until the check is done.
     unchecked_from: Option<Offset>,
-    /// The log may be of another history, which has used the same epochs.
-    pub(in crate::replica) may_have_forked: bool,
-    /// The log has no batch left to compare, and its leader may have been rolled back to before its start.
-    pub(in crate::replica) may_be_overtaken: bool,
-    /// The log has been in the ISR since the last unclean election, so that election explains no difference.
-    pub(in crate::replica) has_rejoined: bool,
-    /// The broker has run on another directory since this log was written, so a tail that the leader lacks may be acknowledged.
-    pub(in crate::replica) was_put_back: bool,
-    /// An earlier process has written the log, so an operator may have replaced it.
-    pub(in crate::replica) predates_start: bool,
-    /// `highwater recover` may have run since this log was written, whatever its epochs suggest.
-    pub(in crate::replica) predates_join: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -57,12 +45,6 @@ enum Step {
 }
 
 impl EpochCheck {
-    /// Ends the check. A replica that appends needs none: it leads, or it had nothing to probe.
-    pub(in crate::replica) fn finish(&mut self) {
-        (self.step, self.unchecked_from, self.may_have_forked) = (Step::Done, None, false);
-        (self.was_put_back, self.predates_start, self.predates_join) = (false, false, false);
-    }
-
     /// Records that recovery has read the epochs from `covered` on from batch headers.
     pub(in crate::replica) fn on_recovered(&mut self, covered: Offset) {
         self.unchecked_from = Some(covered);
@@ -75,8 +57,8 @@ impl EpochCheck {
         }
     }
 
-    /// Returns the offset of the next batch to probe, if there is one.
-    pub(in crate::replica) fn next_probe(&self, log: &Log, hw: Offset) -> Option<Offset> {
+    /// Returns the offset of the next batch to probe, if there is one. With `is_last_due`, the last one is probed even if it is committed.
+    fn next_probe(&self, log: &Log, hw: Offset, is_last_due: bool) -> Option<Offset> {
         mutant!(LastBatchUncompared => return None);
         let from = match self.step {
             Step::Done => return None,
@@ -84,7 +66,7 @@ impl EpochCheck {
             Step::Probing(from) => from.max(log.start()),
         };
         let last = log.segments.last_batch().map(|last| last.base_offset);
-        let last = last.filter(|offset| *offset >= from && (*offset >= hw || self.may_have_forked));
+        let last = last.filter(|offset| *offset >= from && (*offset >= hw || is_last_due));
         self.epoch_start(log, from).into_iter().chain(last).min()
     }
 
@@ -107,14 +89,24 @@ impl EpochCheck {
 }
 
 impl Partition {
+    /// Ends the check. A replica that appends needs none: it leads, or it had nothing to probe.
+    pub(in crate::replica) fn finish_epoch_check(&mut self) {
+        (self.epoch_check.step, self.epoch_check.unchecked_from) = (Step::Done, None);
+        self.provenance.on_compared();
+    }
+
+    /// Returns the offset of the next batch to probe, if there is one.
+    pub(super) fn next_probe(&self) -> Option<Offset> {
+        let is_last_due = self.provenance.must_compare_last_batch();
+        (self.epoch_check).next_probe(self.log()?, self.hw(), is_last_due)
+    }
+
     /// Goes on to the next probe, if one is in progress.
     pub(in crate::replica) fn end_probe(&mut self) {
-        let next_probe =
-            |partition: &Self| (partition.epoch_check).next_probe(partition.log()?, partition.hw());
-        if let Some(offset) = next_probe(self).filter(|_| self.epoch_check.is_probing()) {
+        if let Some(offset) = self.next_probe().filter(|_| self.epoch_check.is_probing()) {
             self.epoch_check.step = Step::Probing(offset + 1);
-            if next_probe(self).is_none() {
-                self.epoch_check.finish();
+            if self.next_probe().is_none() {
+                self.finish_epoch_check();
             }
         }
     }
@@ -130,8 +122,7 @@ pub(super) fn check_epochs(
     part: &FetchedPartition,
 ) -> Result<Option<NextStep>, Fault> {
     let (check, hw) = (partition.epoch_check, partition.hw());
-    let probe = (partition.log()).and_then(|log| Some((log, check.next_probe(log, hw)?)));
-    let Some((log, offset)) = probe else {
+    let Some((log, offset)) = partition.log().zip(partition.next_probe()) else {
         return Ok(None);
     };
     let is_error = part.error_code != ErrorCode::None.code();
@@ -160,25 +151,17 @@ pub(super) fn check_epochs(
                 .last_batch()
                 .filter(|last| last.base_offset == offset);
             let differs = last.is_some_and(|last| last != LastBatch::of(leaders));
-            let is_recovered = (turn.image.partition(part.topic_id, part.partition))
-                .is_some_and(|placed| placed.was_recovered_since(0));
-            let may_be_corrupt_tail = !is_recovered
-                && offset >= hw
-                && log.epochs.iter().any(|(_, start)| start == offset);
-            may_be_fork =
-                check.may_have_forked && last.is_some_and(|last| last.contradicts(leaders));
-            if may_be_fork && !may_be_corrupt_tail {
-                let (leader_end, end) = (offset, log.end());
-                return Err(Fault::Overruled { leader_end, end });
-            }
             let has_other_records = differs && !may_differ;
             let has_other_epoch = log.epochs.at(offset) != Some(leaders.leader_epoch);
+            if last.is_some_and(|last| last.contradicts(leaders)) {
+                may_be_fork = partition.check_contradicted_batch(turn, offset)?;
+            }
             (has_other_records || has_other_epoch).then_some(offset)
         }
         // The leader has uploaded all of this log, and the restart compares its last batch with the object's.
         (None, None)
             if part.error_code == ErrorCode::OffsetMovedToTieredStorage.code()
-                && check.may_have_forked
+                && partition.provenance.must_compare_last_batch()
                 && log.end() <= part.log_start
                 && !partition.continues_remote_at(turn.image, part.log_start) =>
         {
@@ -203,8 +186,9 @@ pub(super) fn check_epochs(
         }
         // The records may be committed, so the log is kept until the ISR can do without it.
         Some(at) => {
-            let (segment, position) = log.position_near(at);
-            return Err(Fault::Damaged { segment, position });
+            if let Some((segment, position)) = partition.log().map(|log| log.position_near(at)) {
+                return Err(Fault::Damaged { segment, position });
+            }
         }
     }
     Ok(Some(NextStep::Fetch))

@@ -338,7 +338,7 @@ fn row(partition: &Partition, max_bytes: u32) -> Option<FetchPartition> {
         }
         Some(_) => return None,
     };
-    let probe = partition.epoch_check.next_probe(log, partition.hw());
+    let probe = partition.next_probe();
     let (fetch_offset, last_epoch) = match probe.filter(|_| partition.epoch_check.is_probing()) {
         Some(offset) => (offset, log.epochs.at(offset - 1)),
         None => (log.end(), log.last_epoch()),

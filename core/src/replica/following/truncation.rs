@@ -1,25 +1,23 @@
 //! When a follower truncates its log, and when it must not. [`reconcile`] goes through the cases for each Fetch response.
 //!
 //! A follower never truncates records that it knows to be committed, nor records from before an unclean election, which may exist nowhere
-//! else. Its replica fails instead. `leading/divergence.rs` has the leader's side.
+//! else. Its replica fails instead, as `history/follower.rs` decides. `leading/divergence.rs` has the leader's side.
 
 use super::Follower;
 use super::epoch_check::check_epochs;
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::FlushPolicy;
 use crate::effect::Cut;
 use crate::error::{ErrorCode, Fault};
 use crate::ids::{Epoch, Offset};
 use crate::log::Log;
 use crate::mutant;
-use crate::note::{Note, Notice};
+use crate::note::Note;
 use crate::probe;
 use crate::protocol::FetchedPartition;
 use crate::records::Batch;
 use crate::replica::maintenance::LogFiles;
 use crate::replica::partition::Partition;
 use crate::turn::Turn;
-use crate::wire::Uuid;
 
 /// What a follower does with a Fetch response once its log agrees with the leader's, or is being truncated.
 pub(in crate::replica) enum NextStep {
@@ -43,29 +41,19 @@ pub(in crate::replica) fn reconcile(
     partition: &mut Partition,
     part: &FetchedPartition,
 ) -> Result<NextStep, Fault> {
-    check_cleanup(turn, partition, part)?;
+    partition.check_cleanup(turn, part)?;
     if let Some(next) = check_epochs(turn, partition, part)? {
         return Ok(next);
+    }
+
+    // 1. After an unclean election or a rollback, the two logs can no longer be compared.
+    if partition.following().is_some() {
+        partition.check_comparable(turn, part)?;
     }
     let Some((follower, log)) = partition.following() else {
         return Ok(NextStep::Fetch);
     };
     let is = |code: ErrorCode| part.error_code == code.code();
-
-    // 1. After an unclean election or a rollback, the two logs can no longer be compared.
-    if is_emptied_and_overtaken(turn, partition, log, part)
-        || is_uncomparable(turn, partition, log, part)
-    {
-        let (leader_end, end) = (part.log_start, log.end());
-        let is_accepted = unclean_epoch(turn, part.topic_id, part.partition) > 0
-            && !partition.epoch_check.has_rejoined;
-        // Unused objects may still have other records at its offsets, and the health check cannot read those.
-        let is_passed = partition.epoch_check.was_put_back && ends_before_remote(turn, log, part);
-        if (is(ErrorCode::OffsetOutOfRange) && end > part.log_start || is_passed) && !is_accepted {
-            report_rollback(turn, partition, part.high_watermark.max(leader_end));
-        }
-        return Err(Fault::Overruled { leader_end, end });
-    }
 
     // 2. The leader has deleted or uploaded everything that the follower has.
     if is(ErrorCode::OffsetOutOfRange) {
@@ -106,104 +94,6 @@ pub(in crate::replica) fn reconcile(
     Ok(NextStep::Append)
 }
 
-/// Fails a log from before a recovery if it or the leader's may have been trimmed or compacted with outdated configs. The follower would
-/// otherwise delete the last copy of records, or join the ISR without records that the leader has.
-fn check_cleanup(
-    turn: &Turn<'_>,
-    partition: &Partition,
-    part: &FetchedPartition,
-) -> Result<(), Fault> {
-    let elected = unclean_epoch(turn, part.topic_id, part.partition);
-    let is_due = partition.epoch_check.may_have_forked
-        && (turn.image.partition(part.topic_id, part.partition))
-            .is_some_and(|placed| placed.was_recovered_since(0))
-        && part.error_code == ErrorCode::None.code()
-        && part.log_start >= 0;
-    let Some(log) = partition
-        .log()
-        .filter(|log| is_due && log.last_epoch().is_some_and(|last| last < elected))
-    else {
-        return Ok(());
-    };
-    let uploaded =
-        (turn.image.remote_log(part.topic_id, part.partition)).map_or(0, |remote| remote.end());
-    let was_compacted = partition.was_compacted()
-        || turn
-            .image
-            .elected_end((part.topic_id, part.partition))
-            .was_compacted;
-    let has_other_start = log.start().max(uploaded) != part.log_start.max(uploaded);
-    // A follower that was down has only missed the leader's retention.
-    let has_expired = log.start() < part.log_start
-        && partition.settings.retention_ms.is_some_and(|ms| {
-            let mut deleted = log
-                .segments
-                .iter()
-                .take_while(|it| it.base < part.log_start);
-            deleted.all(|it| it.max_timestamp < turn.now.wall.0.saturating_sub(ms))
-        });
-    let must_keep = match turn.later_metadata_nodes().next() {
-        Some(_) => has_other_start || was_compacted,
-        None => has_other_start && !has_expired,
-    };
-    if must_keep {
-        return Err(Fault::Overruled {
-            leader_end: part.high_watermark,
-            end: log.end(),
-        });
-    }
-    Ok(())
-}
-
-/// Case 1, for an empty log that starts after the leader's. Its last epoch is unknown, and the leader may have other records before it.
-fn is_emptied_and_overtaken(
-    turn: &Turn<'_>,
-    partition: &Partition,
-    log: &Log,
-    part: &FetchedPartition,
-) -> bool {
-    mutant!(EmptiedKeepsItsPlace => return false);
-    let codes = [ErrorCode::None, ErrorCode::OffsetOutOfRange].map(ErrorCode::code);
-    log.start() == log.end()
-        && (0..log.start()).contains(&part.log_start)
-        && codes.contains(&part.error_code)
-        && (partition.epoch_check.may_be_overtaken || unclean_epoch(turn, part.topic_id, part.partition) > 0)
-        // Every leader of a tiered partition continues its remote log.
-        && (turn.image.remote_log(part.topic_id, part.partition)).is_none_or(|remote| log.start() > remote.end())
-}
-
-/// Case 1, for a log from before the election, the recovery or the restore whose offsets the leader has deleted or uploaded.
-fn is_uncomparable(
-    turn: &Turn<'_>,
-    partition: &Partition,
-    log: &Log,
-    part: &FetchedPartition,
-) -> bool {
-    let codes = [
-        ErrorCode::OffsetOutOfRange,
-        ErrorCode::OffsetMovedToTieredStorage,
-    ];
-    let (check, elected) = (
-        partition.epoch_check,
-        unclean_epoch(turn, part.topic_id, part.partition),
-    );
-    // Uploaded records are compared with their objects instead.
-    let is_deleted = ends_before_remote(turn, log, part)
-        || part.error_code == ErrorCode::OffsetOutOfRange.code();
-    codes.map(ErrorCode::code).contains(&part.error_code)
-        && log.end() <= part.log_start
-        && (log.last_epoch()).is_some_and(|last| {
-            !check.has_rejoined && last < elected
-                || check.may_have_forked && check.predates_join
-                || check.was_put_back && is_deleted
-        })
-}
-
-fn ends_before_remote(turn: &Turn<'_>, log: &Log, part: &FetchedPartition) -> bool {
-    (turn.image.remote_log(part.topic_id, part.partition))
-        .is_some_and(|remote| log.end() <= remote.start())
-}
-
 /// Returns the offset to which a follower truncates. `epoch` is the leader's largest that is not above the follower's last, and ends at `end`
 /// there (KIP-279). `hw` is the follower's high watermark.
 pub fn parting(log: &Log, hw: Offset, epoch: Epoch, end: Offset) -> Offset {
@@ -229,7 +119,7 @@ fn corrupt_epoch(
     let is_corrupt = to < partition.hw()
         && leader_end >= log.end()
         && log.last_epoch() == partition.checkpoints().unchecked_epoch()
-        && log.last_epoch()? >= unclean_epoch(turn, partition.topic_id, partition.number)
+        && log.last_epoch()? >= partition.unclean_epoch(turn)
         && partition.settings.flush == FlushPolicy::Sync;
     let at = log
         .plan(partition.id, to, log.end(), 0)
@@ -249,59 +139,13 @@ pub(in crate::replica) fn truncate_to(
     partition: &mut Partition,
     to: Offset,
 ) -> Result<(), Fault> {
-    let Some((follower, log)) = partition.following().filter(|(_, log)| to < log.end()) else {
+    let Some((follower, _)) = partition.following().filter(|(_, log)| to < log.end()) else {
         return Ok(());
     };
-    let unclean_epoch = unclean_epoch(turn, partition.topic_id, partition.number);
-    // The high watermark does not help here, because a crash can set it back.
-    if log.last_epoch().is_some_and(|last| last < unclean_epoch) {
-        if partition.epoch_check.has_rejoined && to < partition.hw() {
-            report_rollback(turn, partition, to);
-        }
-        return Err(Fault::Overruled {
-            leader_end: to,
-            end: log.end(),
-        });
-    }
-    // With `flush=os`, a power failure can take committed records from the leader.
-    let is_committed = to < partition.hw() && partition.settings.flush == FlushPolicy::Sync;
-    mutant!(R23CutCommitted => is_committed = false);
-    if is_committed {
-        return Err(Fault::Diverged {
-            epoch: follower.epoch,
-            leader_end: to,
-            hw: partition.hw(),
-        });
-    }
-    // A leader on an old copy looks like one that lost power, so the records are kept. The replica needs no operator to rejoin.
-    if to < partition.hw()
-        && partition.settings.flush == FlushPolicy::Os
-        && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-    {
-        report_rollback(turn, partition, to);
-        return Err(Fault::Overruled {
-            leader_end: to,
-            end: log.end(),
-        });
-    }
-    if partition.epoch_check.was_put_back {
-        return Err(Fault::Overruled {
-            leader_end: to,
-            end: log.end(),
-        });
-    }
+    partition.check_truncation(turn, follower.epoch, to)?;
     probe!(FollowerTruncates);
     LogFiles::new(partition).truncate_and_log(turn, Cut::To(to));
     Ok(())
-}
-
-/// Reports a loss of committed records that no operator has accepted, before the follower quarantines its log.
-fn report_rollback(turn: &mut Turn<'_>, partition: &Partition, leader_end: Offset) {
-    turn.notice(Notice::LogRolledBack {
-        partition: partition.folder().into(),
-        leader_end,
-        committed_end: partition.hw(),
-    });
 }
 
 /// Case 4: keeps a replica from copying one part of a compacted log from one leader and the rest from another. Returns true if it has
@@ -369,10 +213,4 @@ impl Partition {
             self.copied_in_epoch == Some(follower.epoch) && log.end() == log.oldest()
         })
     }
-}
-
-/// Returns the leader epoch of a partition's last unclean election, or 0.
-fn unclean_epoch(turn: &Turn<'_>, topic: Uuid, number: i32) -> Epoch {
-    let partition = turn.image.partition(topic, number);
-    partition.map_or(0, |partition| partition.unclean_epoch)
 }

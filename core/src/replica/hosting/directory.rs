@@ -2,10 +2,11 @@
 
 use alloc::string::String;
 
+use crate::finding::Cause;
 use crate::ids::BrokerId;
 use crate::image::Image;
 use crate::names::folder;
-use crate::note::Notice;
+use crate::replica::history::report_broker_rollback;
 use crate::turn::Turn;
 use crate::wire::Str;
 
@@ -17,7 +18,7 @@ pub(super) fn check_directory(turn: &mut Turn<'_>, bookmarks: &[String]) {
     };
     let went_back = !expected.is_replaced || expected.lost > found;
     if went_back && let Some(partition) = dependent_partition(turn.image, broker) {
-        turn.notice(Notice::BrokerRolledBack { broker, partition });
+        report_broker_rollback(turn, Cause::OldDirectory, broker, partition);
     }
 }
 

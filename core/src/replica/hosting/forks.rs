@@ -11,11 +11,9 @@
 use alloc::collections::BTreeMap;
 
 use super::Replicas;
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::ids::{Epoch, Gen, LogId, Offset, ReadId};
 use crate::image::PartitionImage;
 use crate::log::LastBatch;
-use crate::recovery::beginning_at;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::turn::{Chunk, Owner, Read, Turn};
@@ -37,14 +35,6 @@ struct Comparison {
 }
 
 impl Partition {
-    /// Returns true if the log's last record was written before this process started, or before a recovery.
-    pub(super) fn may_have_forked(&self, turn: &Turn<'_>, placed: &PartitionImage) -> bool {
-        let last_epoch = self.log().and_then(|log| log.last_epoch());
-        last_epoch.is_some_and(|epoch| {
-            self.epoch_check.predates_start || placed.was_recovered_since(epoch)
-        }) && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-    }
-
     /// Returns the offset whose batch must be read before this replica takes its role.
     fn offset_to_compare(&self, turn: &Turn<'_>, placed: &PartitionImage) -> Option<Offset> {
         let log = self.log().filter(|_| self.may_have_forked(turn, placed))?;
@@ -120,10 +110,9 @@ impl Replicas {
         }
         comparison.has_failed =
             (chunk.failure).is_some_and(|cause| self.tiering.maybe_retry(turn, cause));
-        let Some((placed, log)) = turn.image.partition(topic, number).zip(partition.log()) else {
+        let Some((placed, _)) = turn.image.partition(topic, number).zip(partition.log()) else {
             return;
         };
-        let oldest = log.oldest();
         let is_current = comparison.scope == (placed.leader_epoch, partition.generation());
         let header = (chunk.batches().map(|batch| *batch.header()))
             .find(|header| (header.base_offset..header.end_offset()).contains(&offset));
@@ -140,13 +129,7 @@ impl Replicas {
                 }
             }
             (Some(own), Some(uploaded)) if own == uploaded => {}
-            // The log is quarantined. The empty one then continues after the objects.
-            (Some(_), Some(_)) => {
-                return self
-                    .table
-                    .files(id)
-                    .restart(turn, beginning_at(oldest), true);
-            }
+            (Some(_), Some(_)) => return partition.on_leader_differs_from_objects(turn),
         }
         self.on_partition(turn, topic, number);
     }

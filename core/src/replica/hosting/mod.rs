@@ -10,8 +10,6 @@ mod removal;
 mod replication;
 mod roles;
 
-pub(crate) use removal::Removal;
-
 use alloc::collections::BTreeSet;
 
 use self::continuity::Continuity;

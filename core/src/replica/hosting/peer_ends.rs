@@ -6,9 +6,10 @@ use alloc::collections::BTreeMap;
 use core::hash::{Hash, Hasher};
 
 use crate::config::FlushPolicy;
+use crate::finding::Cause;
 use crate::ids::{BrokerId, Epoch, LogId, Offset};
 use crate::image::{Image, PartitionImage};
-use crate::note::Notice;
+use crate::replica::history::report_broker_rollback;
 use crate::replica::leading::FollowerFetch;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
@@ -120,7 +121,7 @@ impl PeerEnds {
             ends.clear();
             if may_have_lost_records(image, broker, end.next_broker_epoch) {
                 let partition = partition.folder().into();
-                turn.notice(Notice::BrokerRolledBack { broker, partition });
+                report_broker_rollback(turn, Cause::BehindPeer, broker, partition);
             }
         }
     }

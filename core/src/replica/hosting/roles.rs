@@ -4,18 +4,17 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::Replicas;
 use super::directory::check_directory;
-use super::removal::open_operation;
-use super::{Removal, Replicas};
 use crate::effect::{Cut, Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
-use crate::image::{Image, PartitionImage};
+use crate::image::PartitionImage;
 use crate::log::Log;
 use crate::mutant;
-use crate::note::Notice;
 use crate::records::demands::Demands;
 use crate::replica::following::{Follower, truncate_to};
+use crate::replica::history::{Provenance, Removal, Succession, open_operation};
 use crate::replica::leading::advance_high_watermark;
 use crate::replica::partition::Partition;
 use crate::replica::settings::{Settings, min_insync_replicas};
@@ -65,18 +64,7 @@ impl Replicas {
         // A reassignment can change the replication factor, which limits `min.insync.replicas`.
         partition.settings.min_insync_replicas =
             min_insync_replicas(topic_image, number, image, turn.config);
-        // The metadata forgets the loss when the new replica joins the ISR.
-        if placed.has_restarted_empty()
-            && placed.replicas.len() > 1
-            && placed.isr == [me]
-            && turn.can_quarantine()
-        {
-            turn.notice(Notice::LogRolledBack {
-                partition: partition.folder().into(),
-                leader_end: 0,
-                committed_end: 0,
-            });
-        }
+        partition.report_if_lost(turn, placed);
         partition.on_isr_membership(placed.isr.contains(&me));
         if placed.isr.contains(&me) {
             self.following.release(turn, id);
@@ -116,7 +104,7 @@ impl Replicas {
             return self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
         }
         let partition = self.table.partition_mut(id);
-        report_if_behind_election(turn, partition, placed);
+        partition.report_if_behind_election(turn, placed);
         if placed.leader == Some(me) && partition.check_deleted_range(turn, placed) {
             return self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
         }
@@ -168,17 +156,14 @@ impl Replicas {
     ) {
         let partition = self.table.partition_mut(id);
         if partition.follow(follower) {
-            let is_in_isr = placed.isr.contains(&turn.me());
-            partition.epoch_check.restart(!is_in_isr);
-            partition.epoch_check.may_have_forked =
-                !is_in_isr && partition.may_have_forked(turn, placed);
-            let key = (partition.topic_id, partition.number);
-            let is_interrupted = turn.can_quarantine() && self.continuity.is_interrupted(key);
-            partition.epoch_check.may_be_overtaken = is_interrupted
-                && (partition.log()).is_some_and(|log| log.end() > 0 && log.start() == log.end());
-            partition.epoch_check.has_rejoined = is_interrupted
-                && placed.unclean_epoch > 0
-                && self.continuity.was_in_isr_since(key, placed.unclean_epoch);
+            (partition.epoch_check).restart(!placed.isr.contains(&turn.me()));
+            let (continuity, key) = (&self.continuity, (partition.topic_id, partition.number));
+            let succession = Succession {
+                is_interrupted: continuity.is_interrupted(key),
+                was_in_isr_since_unclean_election: continuity
+                    .was_in_isr_since(key, placed.unclean_epoch),
+            };
+            partition.on_new_leader(turn, placed, succession);
             mutant!(TruncateToHighWatermark => self.truncate_to_high_watermark(turn, id));
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
             self.following.add(turn, id, follower.leader);
@@ -223,7 +208,7 @@ impl Replicas {
         }
         let partition = Partition::opening(id, topic_id, name.clone(), number, settings);
         let is_interrupted = self.continuity.is_interrupted((topic_id, number));
-        let open = open_operation(turn, partition.folder(), topic_id, number, is_interrupted);
+        let open = open_operation(turn, &partition, is_interrupted);
         turn.push(Effect::Segment(id, open));
         if self.table.is_starting_lazily() {
             // The request that created it waits, and must not wait for all older logs.
@@ -250,11 +235,9 @@ impl Replicas {
         self.on_all_partitions(turn);
         self.table.begin_startup(turn);
         self.remove_past_replicas(turn);
-        let has_joined = bookmarks.iter().any(|it| it == Image::RECOVERED_BOOKMARK);
+        let provenance = Provenance::at_start(bookmarks, was_put_back);
         for partition in self.table.iter_mut() {
-            partition.epoch_check.was_put_back = was_put_back;
-            partition.epoch_check.predates_start = !bookmarks.is_empty();
-            partition.epoch_check.predates_join = has_joined;
+            partition.provenance = provenance;
         }
         let (me, image) = (turn.me(), turn.image);
         if turn.boot.stopped_epoch.is_some() && image.may_have_started_cleanly(me) {
@@ -312,31 +295,6 @@ impl Replicas {
             // A lower `min.insync.replicas` may commit more.
             advance_high_watermark(turn, partition);
         }
-    }
-}
-
-/// Reports a new leader that lacks the log of the last unclean election's winner. Its followers would blame that election.
-fn report_if_behind_election(turn: &mut Turn<'_>, partition: &Partition, placed: &PartitionImage) {
-    let (topic, number) = (partition.topic_id, partition.number);
-    let elected = turn.image.elected_end((topic, number));
-    // An old copy can have a tail that was discarded before the election.
-    let differs = |log: &Log| {
-        let epochs = log.epochs.at(elected.offset - 1).zip(elected.last_epoch);
-        epochs.is_some_and(|(own, elected)| own != elected)
-    };
-    if let Some(log) = partition.log()
-        && (log.end() < elected.offset || differs(log))
-        && (turn.image.remote_log(topic, number)).is_none_or(|remote| remote.end() < elected.offset)
-        && log.epochs.latest() < Some(placed.unclean_epoch)
-        && placed.leader == Some(turn.me())
-        && placed.leader_epoch > placed.unclean_epoch
-        && !placed.has_restarted_empty()
-    {
-        turn.notice(Notice::LogRolledBack {
-            partition: partition.folder().into(),
-            leader_end: log.end(),
-            committed_end: elected.offset,
-        });
     }
 }
 

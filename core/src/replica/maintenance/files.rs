@@ -60,31 +60,18 @@ impl LogFiles<'_> {
         self.truncate(turn, to);
     }
 
-    /// Empties the log, and starts it where `checkpoint` does. It is quarantined first if it has the last copy of any record.
-    pub(in crate::replica) fn restart(
-        &mut self,
-        turn: &mut Turn<'_>,
-        checkpoint: Bytes,
-        has_last_copy: bool,
-    ) {
+    /// Empties the log, and starts it where `checkpoint` does.
+    pub(in crate::replica) fn restart(&mut self, turn: &mut Turn<'_>, checkpoint: Bytes) {
         let (log, generation) = (self.partition.id, self.close(turn));
-        turn.push(match has_last_copy {
-            true => Effect::QuarantineAndRestart {
-                log,
-                generation,
-                checkpoint,
-                topic_id: self.partition.topic_id,
-            },
-            false => Effect::Restart {
-                log,
-                generation,
-                checkpoint,
-            },
+        turn.push(Effect::Restart {
+            log,
+            generation,
+            checkpoint,
         });
     }
 
     /// Closes the log, and starts the fsync timeout, because the replica fetches nothing meanwhile and may be in the ISR.
-    fn close(&mut self, turn: &mut Turn<'_>) -> Gen {
+    pub(in crate::replica) fn close(&mut self, turn: &mut Turn<'_>) -> Gen {
         let timer = TimerId::Flush(self.partition.id);
         if self.partition.is_suspended() {
             turn.timers.disarm(&timer);

@@ -6,6 +6,7 @@
 //!
 //! The replica first looks for the objects of the records that it drops. If one is lost, it quarantines its log instead. So
 //! does a leader whose records differ from the uploaded ones. A follower whose committed records differ fails, as it does without tiering.
+//! `history/tiered.rs` decides the quarantines.
 
 use bytes::Bytes;
 
@@ -17,11 +18,12 @@ use crate::effect::{Cut, Effect};
 use crate::ids::{LogId, Offset};
 use crate::image::{Image, PartitionImage};
 use crate::log::{LastBatch, Log};
-use crate::note::{Note, Notice};
+use crate::note::Note;
 use crate::records::Header;
 use crate::recovery::Recovered;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteRead, RemoteResult};
 use crate::replica::Partition;
+use crate::replica::history::ObjectEvidence;
 use crate::replica::maintenance::LogFiles;
 use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
@@ -33,8 +35,7 @@ pub(super) struct Restart {
     phase: Phase,
     /// The local records below this offset have had their objects looked for.
     checked_end: Offset,
-    /// One of those objects is missing or corrupt, or has other records.
-    has_last_copy: bool,
+    evidence: ObjectEvidence,
     /// The committed local records below this offset have been compared with the uploaded ones.
     compared_end: Offset,
     /// The last batch of a log that may be of another history has been compared too.
@@ -43,8 +44,6 @@ pub(super) struct Restart {
     differs: bool,
     /// A leader that lacked some of them has uploaded others in their place.
     has_diverged: bool,
-    /// The inherited object that this leader continues ends within a transaction, or that is unknown.
-    ends_in_transaction: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -102,7 +101,7 @@ impl Partition {
         let (log, remote) = (self.log()?, image.remote_log(self.topic_id, self.number)?);
         let (restart, start) = (self.tier.as_ref()?.restart, log.start().max(remote.start()));
         if let Some(last) = log.segments.last_batch()
-            && self.epoch_check.may_have_forked
+            && self.provenance.must_compare_last_batch()
             && !restart.is_last_batch_compared
             && (start..remote.end()).contains(&last.base_offset)
         {
@@ -140,136 +139,19 @@ impl Partition {
         if let Some(log) = self.log().filter(is_uploaded)
             && self.leading().is_none()
         {
-            // Objects may end within a transaction, and compaction may have removed values for later ones that were not uploaded.
-            let is_compacted = self.settings.compaction.is_some();
-            let may_be_inconsistent = self.continues_inherited(turn, start)
-                && (is_compacted || progress.is_some_and(|it| it.ends_in_transaction));
-            let is_rolled_back = may_be_inconsistent
-                || turn.can_quarantine() && self.is_rolled_back_leader(turn, log);
-            let has_old_values = is_rolled_back && is_compacted && log.start() < log.end();
-            if is_rolled_back {
-                turn.notice(Notice::LogRolledBack {
-                    partition: self.folder().into(),
-                    leader_end: log.end(),
-                    committed_end: start,
-                });
-            }
+            let evidence = progress.unwrap_or_default().evidence;
+            let kept_for = self.check_restart(turn, start, evidence);
             turn.note(Note::RestartedAtRemoteEnd {
                 folder: self.folder(),
                 from: log.end(),
                 to: start,
             });
             self.tier.iter_mut().for_each(|tier| tier.unreadable = None);
-            let has_last_copy =
-                has_old_values || progress.is_some_and(|progress| progress.has_last_copy);
-            LogFiles::new(self).restart(turn, checkpoint, has_last_copy);
+            match kept_for {
+                Some(cause) => self.quarantine_and_restart(turn, cause, checkpoint),
+                None => LogFiles::new(self).restart(turn, checkpoint),
+            }
         }
-    }
-
-    /// Returns true for an elected leader whose log lacks records of the cluster that this one was recovered from, and restarts after them.
-    fn continues_inherited(&self, turn: &Turn<'_>, start: Offset) -> bool {
-        let (image, topic, number) = (turn.image, self.topic_id, self.number);
-        let is_inherited = image.remote_log(topic, number).is_some_and(|remote| {
-            let last = remote.find(start - 1);
-            last < remote.segments().len()
-                && !remote.is_restored(last)
-                && remote.inherited_from(last).is_some()
-        });
-        is_inherited
-            && turn.can_quarantine()
-            && image
-                .partition(topic, number)
-                .is_some_and(|placed| placed.leader == Some(turn.me()))
-    }
-
-    /// Returns true if this replica was elected as complete, although its log ends before the remote log. An unclean election, a recovery
-    /// and a restored topic explain that only until the partition has new records, and a lost disk has its own report.
-    fn is_rolled_back_leader(&self, turn: &Turn<'_>, log: &Log) -> bool {
-        let (topic, number) = (self.topic_id, self.number);
-        let Some((placed, remote)) =
-            (turn.image.partition(topic, number)).zip(turn.image.remote_log(topic, number))
-        else {
-            return false;
-        };
-        let last = (remote.segments().len().checked_sub(1)).filter(|at| remote.is_own(*at));
-        let upload_epoch = last.map(|at| remote.segments()[at].upload.epoch);
-        // Without objects, any earlier leader has had the offsets below the log start.
-        let earlier_epoch = remote
-            .segments()
-            .is_empty()
-            .then_some(placed.leader_epoch - 1);
-        placed.leader == Some(turn.me())
-            && log.end() < remote.end()
-            && upload_epoch.or(earlier_epoch).max(log.last_epoch()) >= Some(placed.unclean_epoch)
-            && !placed.has_restarted_empty()
-    }
-
-    /// Reports a new leader with an open transaction among the uploaded records. Only decided transactions are uploaded, so its marker is
-    /// lost, and it may now end differently than its object says.
-    pub(in crate::replica) fn report_if_marker_is_lost(
-        &self,
-        turn: &mut Turn<'_>,
-        placed: &PartitionImage,
-    ) {
-        let Some((log, remote)) = self
-            .log()
-            .zip(turn.image.remote_log(self.topic_id, self.number))
-        else {
-            return;
-        };
-        let is_overruled =
-            log.last_epoch() < Some(placed.unclean_epoch) || placed.has_restarted_empty();
-        // An unclean election has accepted the loss of its own cluster's records. A recovery promises to keep what was uploaded.
-        let is_lost = |(_, first): (i64, Offset)| {
-            (remote.start()..remote.end()).contains(&first)
-                && !(is_overruled && remote.is_own(remote.find(first)))
-        };
-        if turn.can_quarantine() && log.transactions.open().any(is_lost) {
-            turn.notice(Notice::LogRolledBack {
-                partition: self.folder().into(),
-                leader_end: log.end(),
-                committed_end: log.end() + 1,
-            });
-        }
-    }
-
-    /// Checks an elected leader for records below the remote log's start, which another history may have moved past its own records.
-    /// Reports a log that was put back, and keeps those records. Quarantines one that would be dropped whole, and then returns true.
-    pub(in crate::replica) fn check_deleted_range(
-        &mut self,
-        turn: &mut Turn<'_>,
-        placed: &PartitionImage,
-    ) -> bool {
-        let is_due = self.leading().is_none() && turn.can_quarantine();
-        let remote = turn.image.remote_log(self.topic_id, self.number);
-        let Some((log, remote)) = self
-            .log()
-            .zip(remote)
-            .filter(|(log, remote)| is_due && log.start() < log.end().min(remote.start()))
-        else {
-            return false;
-        };
-        let was_put_back = self.epoch_check.was_put_back;
-        if was_put_back {
-            turn.notice(Notice::LogRolledBack {
-                partition: self.folder().into(),
-                leader_end: log.end(),
-                committed_end: remote.end(),
-            });
-        }
-        // A recovery has its own comparison, and a backup's records may simply have expired.
-        let is_unclean = log
-            .last_epoch()
-            .is_some_and(|last| last < placed.unclean_epoch && !placed.was_recovered_since(last));
-        let must_keep = (was_put_back || is_unclean)
-            && (log.end() < remote.end() || log.end() == remote.start());
-        if must_keep {
-            let empty = recovery::beginning_at(log.oldest());
-            LogFiles::new(self).restart(turn, empty, true);
-        } else if was_put_back {
-            turn.push(Effect::KeepSegments(self.id, remote.start()));
-        }
-        must_keep
     }
 
     /// Returns true if the log must not lead, because it does not have the remote log's last record.
@@ -310,10 +192,9 @@ impl Tiering {
             .log()
             .filter(|log| partition.remote_end().is_some_and(|end| log.end() >= end))
         {
-            // No segment may be left at the offset where the log restarts. The log is looked at again once it is open.
-            Some(log) if turn.can_quarantine() => {
-                let empty = recovery::beginning_at(log.oldest());
-                table.files(id).restart(turn, empty, true);
+            // The log is looked at again once it is open.
+            Some(_) if turn.can_quarantine() => {
+                table.partition_mut(id).on_leader_differs_from_objects(turn);
             }
             Some(log) => {
                 let to = Cut::To(log.oldest());
@@ -425,26 +306,25 @@ impl Tiering {
                 restart.compared_end = offset + 1;
                 let differs = epochs.is_some_and(|(own, uploaded)| own != uploaded);
                 restart.differs |= differs;
-                restart.has_last_copy |= differs || is_lost && partition.start() <= offset;
+                restart.evidence.has_other_records |= differs;
+                restart.evidence.has_lost_object |= is_lost && partition.start() <= offset;
                 // Only corruption can make the local epoch the later one.
                 restart.has_diverged = epochs.is_some_and(|(own, uploaded)| own < uploaded);
             }
             (Phase::ComparingLast(last), result) => {
-                // With another epoch, it is an ordinary uncommitted tail, or the next comparison finds it. But a log that was put back may
-                // have an acknowledged tail.
                 let epoch = partition.log().and_then(Log::last_epoch);
                 restart.is_last_batch_compared = true;
                 if let Some(uploaded) = uploaded_batch(result, last.base_offset) {
                     let is_same_epoch = Some(uploaded.leader_epoch) == epoch;
                     let differs = !is_same_epoch || last.contradicts(&uploaded);
                     restart.differs |= differs;
-                    restart.has_last_copy |=
-                        differs && (is_same_epoch || partition.epoch_check.was_put_back);
+                    restart.evidence.has_other_records |=
+                        differs && partition.keeps_differing_batch(is_same_epoch);
                 }
             }
             (Phase::Verifying(end), _) => {
                 restart.checked_end = end;
-                restart.has_last_copy |= is_lost && partition.start() < end;
+                restart.evidence.has_lost_object |= is_lost && partition.start() < end;
             }
             (Phase::Idle | Phase::Reading { .. } | Phase::Failed, _) => return false,
         }
@@ -534,7 +414,7 @@ impl Tiering {
             tier.restart.phase = Phase::Failed;
             return false;
         };
-        tier.restart.ends_in_transaction = ends_in_transaction;
+        tier.restart.evidence.ends_in_transaction = ends_in_transaction;
         table.partition_mut(id).restart(turn, start, checkpoint);
         true
     }

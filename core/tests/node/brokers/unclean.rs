@@ -1,5 +1,6 @@
 //! What a follower makes of a leader that lacked records, and was elected all the same.
 
+use highwater_core::finding::{Cause, Finding, Kind};
 use highwater_core::live::{Answer, Effect, Request};
 use highwater_core::log::Log;
 use highwater_core::metadata::{RemoteSegment, UploadId};
@@ -388,8 +389,39 @@ fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted
                 )
             )
         };
-        assert!(alone.cuts.is_empty() && alone.diary.unwrap().iter().any(is_quarantine));
+        let effects = alone.diary.unwrap();
+        assert!(alone.cuts.is_empty() && effects.iter().any(is_quarantine));
+        assert_eq!(quarantines(&effects), [Cause::UncleanElection]);
     }
+}
+
+/// Returns the cause of each quarantine among the effects. The effect before it must report that.
+fn quarantines(effects: &[Effect]) -> Vec<Cause> {
+    use highwater_core::SegmentOp::Refill;
+    let causes = effects
+        .iter()
+        .enumerate()
+        .filter_map(|(at, effect)| match effect {
+            Effect::Quarantine { .. }
+            | Effect::QuarantineAndRestart { .. }
+            | Effect::Segment(_, Refill { .. }) => {
+                let Effect::Report(finding) = &effects[at - 1] else {
+                    panic!("no report precedes {effect:?}");
+                };
+                assert!(finding.kind == Kind::Quarantined && finding.subject.starts_with("both-"));
+                Some(finding.cause.unwrap())
+            }
+            _ => None,
+        });
+    causes.collect()
+}
+
+/// Returns the first report of a rollback among the effects.
+fn rollback(effects: &[Effect]) -> Option<Finding> {
+    effects.iter().find_map(|effect| match effect {
+        Effect::Report(finding) if finding.kind == Kind::RolledBack => Some((**finding).clone()),
+        _ => None,
+    })
 }
 
 /// This broker has a record of its own when `change` makes its log one from before an unclean election. Returns the effects of that.
@@ -420,6 +452,7 @@ fn a_log_from_before_an_unclean_election_is_kept_when_it_is_moved_away() {
     });
     let is_quarantine = |effect: &Effect| matches!(effect, Effect::Quarantine { .. });
     assert!(effects.iter().any(is_quarantine), "{effects:?}");
+    assert_eq!(quarantines(&effects), [Cause::UncleanElection]);
 }
 
 fn reassign(alone: &mut Alone, target: &[BrokerId], done: bool) {
@@ -444,6 +477,7 @@ fn a_log_that_has_diverged_is_kept_when_it_is_moved_away() {
     let effects = alone.diary.unwrap();
     let is_quarantine = |effect: &Effect| matches!(effect, Effect::Quarantine { .. });
     assert!(effects.iter().any(is_quarantine), "{effects:?}");
+    assert_eq!(quarantines(&effects), [Cause::LeaderBehind]);
 }
 
 #[test]
@@ -477,6 +511,7 @@ fn a_new_replica_keeps_its_log_over_a_restart_if_it_is_eligible() {
             )
         };
         assert_eq!(effects.iter().any(is_refill), starts_empty, "{effects:?}");
+        assert_eq!(quarantines(&effects) == [Cause::AddedAgain], starts_empty);
     }
 }
 
@@ -518,6 +553,7 @@ fn log_that_differs_from_the_remote_log_is_kept(is_unclean: bool) {
     });
     let is_quarantine = |effect: &Effect| matches!(effect, Effect::QuarantineAndRestart { .. });
     assert!(effects.iter().any(is_quarantine), "{effects:?}");
+    assert_eq!(quarantines(&effects), [Cause::DiffersFromObjects]);
 }
 
 #[test]
@@ -552,6 +588,15 @@ fn an_unclean_election_explains_a_loss_only_until_the_replica_has_rejoined() {
             has_rejoined,
             "emptied: {is_emptied}"
         );
+        let cause = match has_rejoined {
+            true => Cause::LeaderBehind,
+            false => Cause::UncleanElection,
+        };
+        assert_eq!(quarantines(&effects), [cause]);
+        if !is_emptied {
+            let finding = Finding::new(Kind::RolledBack, "both-0").because(cause);
+            assert_eq!(rollback(&effects), has_rejoined.then(|| finding.at(1..2)));
+        }
     }
 }
 
@@ -581,5 +626,13 @@ fn a_leader_with_less_than_the_winner_of_the_last_unclean_election_is_reported()
             effects.iter().any(is_report),
             (end_offset, later_epochs) != (1, 0)
         );
+        if let Some(finding) = rollback(&effects) {
+            // A log of the same length does not show where it differs.
+            let offsets = (end_offset == 2).then_some(1..2);
+            assert_eq!(
+                (finding.cause, finding.offsets),
+                (Some(Cause::BehindElection), offsets)
+            );
+        }
     }
 }
