@@ -49,6 +49,7 @@ impl Controller {
         let (level, known) = (image.metadata_version(), image.brokers.get(&id));
         let holder = known.and_then(|broker| former_holder(broker, request, level));
         let is_old_copy = holder.is_some() && holder == known.map(|broker| broker.incarnation);
+        let is_newer = is_old_copy && self.is_newer_than_metadata(image, request);
         let is_first = known.is_none();
         if is_old_copy && !is_own {
             self.processes.on_old_copy(id, request.incarnation_id);
@@ -114,17 +115,18 @@ impl Controller {
                 .extend(dead_run.map(|epoch| (id, (epoch, record.clone()))));
             (changes, false)
         };
-        if orphaned {
+        if orphaned && !is_newer {
             turn.note(Note::DataLost { broker: id });
         }
-        if is_old_copy {
+        if is_old_copy && !is_newer {
             turn.notice(Notice::OutdatedDirectory { broker: id });
         }
         // Before it is known with another data folder: partitions remember the one that was in sync.
         records.extend(changes);
         if level >= RECOVERY_METADATA_VERSION {
             let image = self.planned(turn.image);
-            let track = |holder| elections::track_last_copies(image, (id, directory), holder);
+            let track =
+                |holder| elections::track_last_copies(image, (id, directory), holder, is_newer);
             records.extend(holder.into_iter().flat_map(track));
             if let Record::Broker(record) = &mut record {
                 (record.clean_start, record.old_copy) = (ended == Ended::Stopped, is_old_copy);
@@ -139,6 +141,28 @@ impl Controller {
         self.processes.on_registered(request, is_first);
         let epoch = self.planned(turn.image).index.0 as i64;
         (let_in(epoch), Some(proposal))
+    }
+
+    /// Returns true if a directory lacks the registered process only because the metadata went back.
+    ///
+    /// 1. Process A of broker 1 registers, and the metadata is backed up.
+    /// 2. Process B registers. From then on the directory lists only B, and has a bookmark of that later metadata.
+    /// 3. The backup is restored. It knows only A, as if the directory were a copy from before A.
+    ///
+    /// No log is lost, and the broker reports the metadata itself. But it must leave its ISRs as an old copy does. It may have left them in
+    /// the lost metadata, and would then lead without the records that the others have acknowledged since.
+    fn is_newer_than_metadata(&self, image: &Image, request: &BrokerRegistrationRequest) -> bool {
+        let (id, bookmarks) = (BrokerId(request.broker_id), &request.bookmarks[..]);
+        let Some((registered, reached)) =
+            (image.brokers.get(&id)).zip(image.index_of_bookmarks(bookmarks))
+        else {
+            return false;
+        };
+        // A directory of another history does lack records if the broker has run on this one since the fork.
+        let has_run_since = registered.epoch > reached.0 as i64
+            || image.bookmark_after(id, reached).is_some()
+            || self.processes.has_admitted(id, registered.incarnation);
+        image.lacks_any_bookmark(bookmarks) && !has_run_since
     }
 
     /// Gives a new cluster its id and feature levels. Other nodes can join only afterwards, so a controller-only node cannot leave this

@@ -45,7 +45,7 @@ pub(super) enum Ended {
     Stopped,
     /// It was killed, or lost power. What it had synced is there, if its disk kept it.
     Killed,
-    /// Its data directory is another one, or an old copy: nothing that it had is known to be left.
+    /// Its data directory is another one, an old copy, or newer than the metadata: it is not known to have what the metadata expects.
     Replaced,
 }
 
@@ -98,10 +98,13 @@ fn has_last_copy(partition: &PartitionImage, broker: BrokerId, directory: &[Uuid
 
 /// Returns the records that follow [`restarted`] for [`Ended::Replaced`]. They name `holder` as the directory with the last copy of the
 /// partitions that only this broker had in sync, and end the loss of those whose copy is back.
+///
+/// A directory that `is_newer` than the metadata has lost no partition of which it is the only replica.
 pub(super) fn track_last_copies(
     image: &Image,
     (broker, directory): (BrokerId, &[Uuid]),
     holder: Uuid,
+    is_newer: bool,
 ) -> Vec<Record> {
     let mut records = Vec::new();
     for topic in image.topics.values() {
@@ -109,7 +112,9 @@ pub(super) fn track_last_copies(
         for (number, partition) in partitions.filter(|(_, one)| one.isr == [broker]) {
             if has_last_copy(partition, broker, directory) {
                 records.push(change(topic.id, number, Some(partition.isr.clone()), None));
-            } else if partition.last_in_sync.is_none() {
+            } else if partition.last_in_sync.is_none()
+                && !(is_newer && partition.replicas == [broker])
+            {
                 records.push(Record::LastCopyLost(LastCopyLostRecord {
                     topic_id: topic.id,
                     partition: number,

@@ -32,6 +32,8 @@ pub(super) struct Processes {
     reconnecting: BTreeMap<BrokerId, (Uuid, Duration)>,
     /// The brokers whose every registration this controller has decided, so that it knows their earlier incarnations.
     fully_known: BTreeSet<BrokerId>,
+    /// The last process of each broker that this controller has registered.
+    admitted: BTreeMap<BrokerId, Uuid>,
     /// The incarnations that may be earlier than the registered one, each with the connection on which it was refused since.
     superseded: BTreeMap<BrokerId, VecDeque<(Uuid, Option<ConnId>)>>,
 }
@@ -60,10 +62,16 @@ impl Processes {
     pub(super) fn on_registered(&mut self, request: &BrokerRegistrationRequest, is_first: bool) {
         let id = BrokerId(request.broker_id);
         self.fully_known.extend(is_first.then_some(id));
+        self.admitted.insert(id, request.incarnation_id);
         let incarnations = request.previous_incarnations.iter();
         for &earlier in incarnations.rev().take(MAX_SUPERSEDED) {
             self.supersede(id, earlier);
         }
+    }
+
+    /// Returns true if this controller has registered that process. The metadata cannot have been restored since.
+    pub(super) fn has_admitted(&self, id: BrokerId, incarnation: Uuid) -> bool {
+        self.admitted.get(&id) == Some(&incarnation)
     }
 
     /// A registration looks like an old copy's. If another controller has ever registered the broker, it may as well be a delayed one.

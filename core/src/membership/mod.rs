@@ -6,6 +6,7 @@ mod session;
 mod stop;
 
 use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -79,7 +80,7 @@ impl Session {
             let Some(incarnations) = self.listed_incarnations(turn) else {
                 return;
             };
-            let mut request = registration(turn, incarnations);
+            let mut request = registration(turn, incarnations, &self.earlier_bookmarks);
             if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
                 older_releases::downgrade_registration(&mut request);
             }
@@ -166,7 +167,11 @@ fn leaderless_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<LeaderlessLog> {
     replicas.leaderless().filter_map(describe).collect()
 }
 
-fn registration(turn: &Turn<'_>, incarnations: &[Uuid]) -> BrokerRegistrationRequest {
+fn registration(
+    turn: &Turn<'_>,
+    incarnations: &[Uuid],
+    bookmarks: &[String],
+) -> BrokerRegistrationRequest {
     let listeners = turn.config.advertised.iter().map(|at| Listener {
         name: Str::from(at.listener.as_str()),
         host: Str::from(at.host.as_str()),
@@ -188,6 +193,7 @@ fn registration(turn: &Turn<'_>, incarnations: &[Uuid]) -> BrokerRegistrationReq
         rack: turn.config.rack.as_deref().map(Str::from),
         log_dirs: Vec::from([Uuid(turn.boot.directory)]),
         previous_incarnations: incarnations.to_vec(),
+        bookmarks: bookmarks.iter().map(|it| it.as_str().into()).collect(),
         min_insync_replicas: turn.config.min_insync_replicas,
         previous_broker_epoch: turn.boot.stopped_epoch.unwrap_or(-1),
         ..BrokerRegistrationRequest::default()

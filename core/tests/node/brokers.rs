@@ -7,6 +7,7 @@ mod disks;
 mod eligible;
 mod epoch_check;
 mod followed;
+mod histories;
 mod pipelines;
 mod processes;
 mod racks;

@@ -144,6 +144,37 @@ fn metadata_that_is_older_than_the_logs_is_reported_until_it_is_replaced() {
 }
 
 #[test]
+fn metadata_from_before_a_restart_does_not_make_intact_directories_old_copies() {
+    for nodes in [&[1][..], &[1, 2, 3]] {
+        let simulation = (simulation().nodes(nodes.len() as _))
+            .set("default.replication.factor", "1")
+            .set("min.insync.replicas", "1");
+        simulation.run(async move |cluster| {
+            cluster.produce("old", "key", "first").await;
+            sleep(5 * SECOND).await;
+            stop(&cluster, nodes).await;
+            let path = std::path::Path::new(JOURNAL);
+            let len = |node: &i32| fault::content(cluster.machine(*node), path).unwrap().len();
+            let old_lens = Vec::from_iter(nodes.iter().map(len));
+            nodes.iter().for_each(|node| cluster.restart(*node));
+            cluster.ready().await;
+            cluster.produce("old", "key", "second").await;
+            sleep(5 * SECOND).await;
+            stop(&cluster, nodes).await;
+            for (node, len) in nodes.iter().zip(old_lens) {
+                fault::shorten(cluster.machine(*node), path, len as u64).unwrap();
+                cluster.restart(*node);
+            }
+            sleep(15 * SECOND).await;
+            for &node in nodes {
+                assert_ne!(reported(&cluster, node, WENT_BACK).await, "");
+                assert_eq!(reported(&cluster, node, LOST_REPLICAS).await, "");
+            }
+        });
+    }
+}
+
+#[test]
 fn a_replica_with_records_that_its_leader_lacks_survives_its_reassignment() {
     for (has_compared, is_running) in [(true, true), (true, false), (false, false)] {
         let simulation = simulation()
