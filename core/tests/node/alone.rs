@@ -248,10 +248,29 @@ impl Alone {
         Self::join(config, boot, &self.history, ACTIVE)
     }
 
+    /// A later run of the node, on its first directory, in which an earlier one has left this bookmark.
+    pub(crate) fn restart_with_bookmark(&self, bookmark: &str) -> Self {
+        let config = Config::new(BrokerId(1), "localhost", 9092);
+        let boot = Boot {
+            incarnation: [4; 16],
+            ..BOOT
+        };
+        let node = Node::start(config, boot, Vec::new(), None);
+        Self::replay(
+            node.after_bookmarks(vec![bookmark.into()], false),
+            &self.history,
+            ACTIVE,
+        )
+    }
+
     /// A node that begins.
     fn join(config: Config, boot: Boot, history: &[Arc<Command>], role: QuorumRole) -> Self {
+        Self::replay(Node::start(config, boot, Vec::new(), None), history, role)
+    }
+
+    fn replay(node: Node, history: &[Arc<Command>], role: QuorumRole) -> Self {
         let mut alone = Self {
-            node: Node::start(config, boot, Vec::new(), None),
+            node,
             now: Now {
                 mono: Time::from_micros(0),
                 wall: Wall(0),

@@ -633,6 +633,32 @@ fn a_snapshot_is_reported_also_after_a_start_on_an_empty_disk() {
 }
 
 #[test]
+fn a_volume_that_is_mounted_late_is_no_rollback() {
+    let simulation = (simulation().nodes(4).topic("t", 1))
+        .set("min.insync.replicas", "1")
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        move_to(&cluster, &[2]).await;
+        cluster.produce("old", "key", "first").await;
+        sleep(4 * SECOND).await;
+        stop(&cluster, &[2]).await;
+        let volume = fault::copy_disk(cluster.machine(2));
+        fault::wipe(cluster.machine(2));
+        cluster.restart(2);
+        sleep(15 * SECOND).await;
+        cluster.produce("old", "key", "second").await;
+        sleep(4 * SECOND).await;
+        stop(&cluster, &[2]).await;
+        restore(&cluster, &[2], &[volume]);
+        sleep(15 * SECOND).await;
+        for node in 2..=4 {
+            assert_eq!(reported(&cluster, node, UNRECOVERED).await, "");
+            assert_eq!(reported(&cluster, node, LOST_REPLICAS).await, "");
+        }
+    });
+}
+
+#[test]
 fn an_earlier_disk_loss_does_not_hide_a_snapshot() {
     simulation()
         .set("default.replication.factor", "1")

@@ -2,6 +2,7 @@
 
 use alloc::string::String;
 
+use super::peer_ends::PeerEnds;
 use crate::finding::Cause;
 use crate::ids::BrokerId;
 use crate::image::Image;
@@ -11,12 +12,14 @@ use crate::turn::Turn;
 use crate::wire::Str;
 
 /// Reports a directory with these `bookmarks` if it went back.
-pub(super) fn check_directory(turn: &mut Turn<'_>, bookmarks: &[String]) {
+pub(super) fn check_directory(turn: &mut Turn<'_>, bookmarks: &[String], peer_ends: &PeerEnds) {
     let (broker, found) = (turn.me(), turn.image.index_of_bookmarks(bookmarks));
     let Some(expected) = found.and_then(|found| turn.image.bookmark_after(broker, found)) else {
         return;
     };
-    let went_back = !expected.is_replaced || expected.lost > found;
+    // The metadata keeps one bookmark of a lost directory, without its id. It may be that of an empty one that has run in between.
+    let lost = (expected.lost).filter(|index| !peer_ends.was_elsewhere_at(broker, *index));
+    let went_back = !expected.is_replaced || lost > found;
     if went_back && let Some(partition) = dependent_partition(turn.image, broker) {
         report_broker_rollback(turn, Cause::OldDirectory, broker, partition);
     }

@@ -1,24 +1,60 @@
 //! Detects another broker that restarts with less than it had fsynced, as on a volume snapshot.
 //!
 //! Its replicated partitions catch up. But the others went back too, and its bookmark does not show the loss of the last seconds.
+//!
+//! Only the ends of one data directory are compared:
+//!
+//! 1. Broker 3 has offsets 0 to 9, and stops.
+//! 2. Its volume is mounted late, so it starts on an empty directory, and copies offsets 0 to 19.
+//! 3. It restarts on its volume, and fetches from offset 10. That is less than it had, but neither directory has lost anything.
 
 use alloc::collections::BTreeMap;
+use core::cmp::Ordering;
 use core::hash::{Hash, Hasher};
 
 use crate::config::FlushPolicy;
 use crate::finding::Cause;
-use crate::ids::{BrokerId, Epoch, LogId, Offset};
-use crate::image::{Image, PartitionImage};
+use crate::ids::{BrokerId, Epoch, LogId, MetaIndex, Offset};
+use crate::image::{Image, PartitionImage, Registration};
 use crate::replica::history::report_broker_rollback;
 use crate::replica::leading::FollowerFetch;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
+use crate::wire::Uuid;
 
 /// What each broker had stored when it was fenced or the leader changed, until its next Fetch. Equality and hash ignore it, because it
-/// only leads to a notice.
+/// only leads to a report.
 #[derive(Clone, Debug, Default)]
-pub(super) struct PeerEnds(BTreeMap<BrokerId, BTreeMap<LogId, StoredEnd>>);
+pub(super) struct PeerEnds(BTreeMap<BrokerId, Peer>);
+
+#[derive(Clone, Debug)]
+struct Peer {
+    /// That of its latest registration.
+    directory: Directory,
+    /// The one before, which may return.
+    former: Option<Directory>,
+    /// The index at which this broker has learned of the change.
+    replaced_at: Option<MetaIndex>,
+    /// The first Fetches of a process whose registration, and so whose directory, this broker has yet to learn.
+    early_fetches: BTreeMap<LogId, FetchedEnd>,
+}
+
+#[derive(Clone, Debug)]
+struct Directory {
+    id: Uuid,
+    /// The broker epoch from which the broker is known to have run on it without a break.
+    since: i64,
+    ends: BTreeMap<LogId, StoredEnd>,
+}
+
+/// The log end that a Fetch names.
+#[derive(Clone, Copy, Debug)]
+struct FetchedEnd {
+    offset: Offset,
+    last_epoch: Epoch,
+    broker_epoch: i64,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct StoredEnd {
@@ -31,12 +67,44 @@ struct StoredEnd {
 
 impl PeerEnds {
     /// Must precede the changes of roles that the broker's fencing or registration causes.
-    pub(super) fn on_broker(&mut self, turn: &Turn<'_>, table: &ReplicaTable, broker: BrokerId) {
-        if let Some(ends) = self.0.get_mut(&broker) {
-            ends.retain(|log, _| table.get(*log).is_some());
-        }
+    pub(super) fn on_broker(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &ReplicaTable,
+        broker: BrokerId,
+    ) {
         for partition in table.iter() {
             self.record(turn, partition, broker);
+        }
+        let Some(registered) = turn.image.brokers.get(&broker) else {
+            return;
+        };
+        let peer = self.0.entry(broker).or_insert_with(|| Peer {
+            directory: Directory::of(registered),
+            former: None,
+            replaced_at: None,
+            early_fetches: BTreeMap::new(),
+        });
+        if peer.directory.id != registered.directory {
+            let mut next = Directory::of(registered);
+            if let Some(former) = peer.former.take().filter(|former| former.id == next.id) {
+                next.ends = former.ends;
+            }
+            peer.former = Some(core::mem::replace(&mut peer.directory, next));
+            peer.replaced_at = Some(turn.image.index);
+        }
+        for directory in peer.former.iter_mut().chain([&mut peer.directory]) {
+            directory.ends.retain(|log, _| table.get(*log).is_some());
+        }
+        for (log, fetched) in core::mem::take(&mut peer.early_fetches) {
+            match (fetched.broker_epoch.cmp(&registered.epoch), table.get(log)) {
+                (Ordering::Greater, Some(_)) => _ = peer.early_fetches.insert(log, fetched),
+                (Ordering::Equal, Some(partition)) => {
+                    peer.compare(turn, partition, broker, fetched)
+                }
+                // A snapshot has skipped that process, or the replica is gone.
+                _ => {}
+            }
         }
     }
 
@@ -47,38 +115,43 @@ impl PeerEnds {
         partition: &Partition,
         placed: &PartitionImage,
     ) {
-        for (broker, ends) in &mut self.0 {
-            let is_obsolete = |end: &StoredEnd| {
-                // Another leader has seen its new process.
-                let has_rejoined = placed.isr.contains(broker)
-                    && placed
-                        .leader
-                        .is_some_and(|id| id != turn.me() && id != *broker)
-                    && turn.image.broker_epoch(*broker) >= Some(end.next_broker_epoch);
-                has_rejoined || !placed.replicas.contains(broker)
+        for (broker, peer) in &mut self.0 {
+            let is_removed = !placed.replicas.contains(broker);
+            // Another leader has seen its new process.
+            let has_rejoined = |end: &StoredEnd| {
+                placed.isr.contains(broker)
+                    && (placed.leader).is_some_and(|id| id != turn.me() && id != *broker)
+                    && turn.image.broker_epoch(*broker) >= Some(end.next_broker_epoch)
             };
-            if ends.get(&partition.id).is_some_and(is_obsolete) {
+            let ends = &mut peer.directory.ends;
+            if is_removed || ends.get(&partition.id).is_some_and(has_rejoined) {
                 ends.remove(&partition.id);
+            }
+            if is_removed && let Some(former) = &mut peer.former {
+                former.ends.remove(&partition.id);
             }
         }
         if partition.role().epoch() != Some(placed.leader_epoch) {
             for broker in &placed.replicas {
-                self.record(turn, partition, *broker);
+                // The role that ends now still describes a former directory, for which `on_broker` has recorded it.
+                let replaced_at = self.0.get(broker).and_then(|peer| peer.replaced_at);
+                if replaced_at != Some(turn.image.index) {
+                    self.record(turn, partition, *broker);
+                }
             }
         }
     }
 
     fn record(&mut self, turn: &Turn<'_>, partition: &Partition, broker: BrokerId) {
         let is_checked = turn.can_quarantine() && partition.settings.flush == FlushPolicy::Sync;
-        let Some((last_epoch, offset)) = stored_by(broker, partition).filter(|_| is_checked) else {
+        let stored = stored_by(broker, partition).filter(|_| is_checked);
+        let Some(((last_epoch, offset), peer)) = stored.zip(self.0.get_mut(&broker)) else {
             return;
         };
-        let next_broker_epoch = turn.image.index.0 as i64;
-        let entry = self.0.entry(broker).or_default().entry(partition.id);
-        let end = entry.or_insert(StoredEnd {
+        let end = (peer.directory.ends.entry(partition.id)).or_insert(StoredEnd {
             offset,
             last_epoch,
-            next_broker_epoch,
+            next_broker_epoch: turn.image.index.0 as i64,
         });
         (end.last_epoch, end.offset) = (end.last_epoch, end.offset).max((last_epoch, offset));
     }
@@ -90,38 +163,70 @@ impl PeerEnds {
         fetch: &FollowerFetch<'_>,
         broker_epoch: i64,
     ) {
-        let (broker, row, image) = (fetch.follower, fetch.row, turn.image);
-        if !fetch.is_registered {
-            if Some(broker_epoch) < image.broker_epoch(broker) {
-                return;
-            }
-            // A new process can catch up before this broker learns of its registration.
-            self.record(turn, partition, broker);
-        }
+        let (broker, row) = (fetch.follower, fetch.row);
         // A Fetch without a high watermark probes an earlier offset.
-        let names_log_end = || {
-            row.high_watermark >= 0
-                && partition
-                    .leading()
-                    .is_some_and(|(leader, _)| leader.epoch == row.current_leader_epoch)
-        };
-        let Some(ends) = self.0.get_mut(&broker).filter(|_| names_log_end()) else {
+        let names_log_end = row.high_watermark >= 0
+            && (partition.leading())
+                .is_some_and(|(leader, _)| leader.epoch == row.current_leader_epoch);
+        let Some(peer) = self.0.get_mut(&broker).filter(|_| names_log_end) else {
             return;
         };
-        let Some(end) = ends.remove(&partition.id) else {
+        let fetched = FetchedEnd {
+            offset: row.fetch_offset,
+            last_epoch: row.last_fetched_epoch,
+            broker_epoch,
+        };
+        if fetch.is_registered {
+            peer.compare(turn, partition, broker, fetched);
+        } else if Some(broker_epoch) > turn.image.broker_epoch(broker) {
+            // A new process can catch up before this broker learns of its registration.
+            peer.early_fetches.entry(partition.id).or_insert(fetched);
+        }
+    }
+
+    /// Returns true if `broker` is known to have run on another directory than its present one at this index.
+    pub(super) fn was_elsewhere_at(&self, broker: BrokerId, index: MetaIndex) -> bool {
+        self.0.get(&broker).is_some_and(|peer| {
+            let former = peer.former.as_ref();
+            former.is_some_and(|former| {
+                (former.since..peer.directory.since).contains(&(index.0 as i64))
+            })
+        })
+    }
+}
+
+impl Directory {
+    fn of(registered: &Registration) -> Self {
+        Self {
+            id: registered.directory,
+            since: registered.epoch,
+            ends: BTreeMap::new(),
+        }
+    }
+}
+
+impl Peer {
+    /// Reports the broker if its first Fetch names less than its directory had stored.
+    fn compare(
+        &mut self,
+        turn: &mut Turn<'_>,
+        partition: &Partition,
+        broker: BrokerId,
+        fetched: FetchedEnd,
+    ) {
+        let Some(end) = self.directory.ends.remove(&partition.id) else {
             return;
         };
         // An empty log may have been quarantined as corrupt.
-        let went_back = row.fetch_offset < end.offset
-            && row.last_fetched_epoch >= 0
-            && broker_epoch >= end.next_broker_epoch
-            && (image.partition(partition.topic_id, partition.number))
+        let went_back = fetched.offset < end.offset
+            && fetched.last_epoch >= 0
+            && fetched.broker_epoch >= end.next_broker_epoch
+            && (turn.image.partition(partition.topic_id, partition.number))
                 .is_some_and(|placed| placed.unclean_epoch <= end.last_epoch);
         if went_back {
-            ends.clear();
-            if may_have_lost_records(image, broker, end.next_broker_epoch) {
-                let partition = partition.folder().into();
-                report_broker_rollback(turn, Cause::BehindPeer, broker, partition);
+            self.directory.ends.clear();
+            if may_have_lost_records(turn.image, broker, end.next_broker_epoch) {
+                report_broker_rollback(turn, Cause::BehindPeer, broker, partition.folder().into());
             }
         }
     }

@@ -227,7 +227,7 @@ impl Replicas {
         bookmarks: &[String],
         was_put_back: bool,
     ) {
-        check_directory(turn, bookmarks);
+        check_directory(turn, bookmarks, &self.peer_ends);
         // If a restore was undone, the logs have records that no leader has seen.
         if was_put_back {
             self.continuity.on_directory_replaced();

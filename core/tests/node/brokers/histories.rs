@@ -1,6 +1,8 @@
 //! Directories that differ from what the metadata or another broker expects, and which of them have lost something.
 
 use highwater_core::wire::Uuid;
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::live::{BookmarkRecord, FetchRequest};
 use highwater_core::{Note, Notice};
 
 use super::*;
@@ -78,4 +80,110 @@ fn a_directory_of_another_history_is_an_old_copy_if_the_broker_has_run_since() {
     let own = alone.node.image().bookmark().unwrap();
     assert!(!returns(&mut alone, 20, FIRST, &own));
     assert!(returns(&mut alone, 9, Uuid([8; 16]), &later));
+}
+
+/// [`OTHER`] fetches from the end of its log, with this broker epoch.
+fn fetch(alone: &mut Alone, number: i32, end: Offset, replica_epoch: i64) {
+    let leader_epoch = image(alone, number).leader_epoch;
+    let partition = FetchPartition {
+        partition: number,
+        current_leader_epoch: leader_epoch,
+        last_fetched_epoch: if end > 0 { leader_epoch } else { -1 },
+        fetch_offset: end,
+        flushed_end: end,
+        high_watermark: 0,
+        ..FetchPartition::default()
+    };
+    let request = FetchRequest {
+        replica_state: ReplicaState {
+            replica_id: OTHER.0,
+            replica_epoch,
+            ..ReplicaState::default()
+        },
+        topics: vec![FetchTopic {
+            topic_id: alone.node.image().topics["both"].id,
+            partitions: vec![partition],
+            ..FetchTopic::default()
+        }],
+        ..FetchRequest::default()
+    };
+    alone.send_as_broker(17, Body::Fetch(request));
+}
+
+fn is_reported(alone: &Alone) -> bool {
+    (alone.notices.iter()).any(|it| matches!(it, Notice::BrokerRolledBack { .. }))
+}
+
+#[test]
+fn a_leader_compares_a_follower_only_with_what_the_same_directory_had() {
+    for (returned_end, is_early) in [(2, false), (2, true), (1, false), (1, true)] {
+        let (mut alone, ..) = controller();
+        let (_, number) = led_here(&mut alone);
+        alone.create_topic("single", 2, 1);
+        alone.makeshift = true;
+        // Lets the present process of the follower store the log up to `end`, and then fences it.
+        let replicate = |alone: &mut Alone, start, end| {
+            let epoch = alone.node.image().broker_epoch(OTHER).unwrap();
+            fetch(alone, number, start, epoch);
+            for _ in 0..2 {
+                let records = NewRecord::default();
+                alone.ask(
+                    9,
+                    crate::alone::produce_of(records, 1, 1000, &[("both", number)]),
+                );
+            }
+            fetch(alone, number, end, epoch);
+            alone.fire(TimerId::BrokerSession(OTHER));
+        };
+        let register = |alone: &mut Alone, incarnation: u8, directory: Uuid| {
+            let code = alone.register_as(OTHER, |request| {
+                (request.incarnation_id, request.log_dirs) =
+                    (Uuid([incarnation; 16]), vec![directory]);
+            });
+            assert_eq!(code, 0);
+        };
+        replicate(&mut alone, 0, 2);
+        register(&mut alone, 8, Uuid([8; 16]));
+        replicate(&mut alone, 0, 4);
+
+        let epoch = alone.node.image().index.0 as i64 + 1;
+        if is_early {
+            fetch(&mut alone, number, returned_end, epoch);
+        }
+        register(&mut alone, 9, FIRST);
+        assert_eq!(alone.node.image().broker_epoch(OTHER), Some(epoch));
+        fetch(
+            &mut alone,
+            number,
+            if is_early { 4 } else { returned_end },
+            epoch,
+        );
+        assert_eq!(is_reported(&alone), returned_end < 2, "early: {is_early}");
+    }
+}
+
+#[test]
+fn a_broker_does_not_compare_its_directory_with_the_bookmark_of_an_empty_one() {
+    let record_bookmark = |alone: &mut Alone| {
+        let (broker_id, index) = (ME.0, alone.node.image().index.0 as i64);
+        let bookmark = alone.node.image().bookmark().unwrap();
+        alone.learn_of(Record::Bookmark(BookmarkRecord { broker_id, index }));
+        bookmark
+    };
+    for (is_snapshot, has_new_topic) in [(false, false), (false, true), (true, false)] {
+        let mut first = Alone::new();
+        first.create_topic("single", 1, 1);
+        let bookmarks = [record_bookmark(&mut first), record_bookmark(&mut first)];
+        let mut empty = first.replaced();
+        if has_new_topic {
+            empty.create_topic("new", 1, 1);
+        }
+        record_bookmark(&mut empty);
+        let returned = empty.restart_with_bookmark(&bookmarks[usize::from(!is_snapshot)]);
+        assert_eq!(
+            is_reported(&returned),
+            is_snapshot,
+            "new topic: {has_new_topic}"
+        );
+    }
 }
