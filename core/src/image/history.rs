@@ -35,6 +35,12 @@ impl Point {
         Some((Self { cluster_id, at }, writer))
     }
 
+    /// Returns true if the image's latest controller process has proposed this point's command. Two histories never continue one run, so
+    /// the image is there or will get there.
+    pub(crate) fn is_in_latest_run_of(self, image: &Image) -> bool {
+        image.position().is_some_and(|own| own.boot == self.at.boot)
+    }
+
     fn of_bookmark(bookmark: &str) -> Option<Self> {
         Some(Self::of_marker(bookmark)?.0)
     }

@@ -126,6 +126,7 @@ impl Session {
     pub(crate) fn on_metadata(&mut self, turn: &mut Turn<'_>, replicas: &mut Replicas) {
         let index = turn.image.index.0;
         if let Some((since, _)) = self.vouches.take_if(|(_, upto)| *upto <= index) {
+            replicas.on_metadata_confirmed();
             self.begin(turn, replicas, since);
         }
     }

@@ -158,6 +158,11 @@ impl Replicas {
         self.tiering.on_alter_remote_logs(turn, &self.table, code);
     }
 
+    /// Records that this broker has all metadata that the controller had when it answered a heartbeat.
+    pub(crate) fn on_metadata_confirmed(&mut self) {
+        self.tiering.on_metadata_confirmed();
+    }
+
     /// Applies a command's changes of remote logs.
     pub(crate) fn on_remote_logs(&mut self, turn: &mut Turn<'_>, delta: &Delta) {
         self.tiering.on_remote_logs(turn, &mut self.table, delta);

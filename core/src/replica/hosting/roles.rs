@@ -164,17 +164,12 @@ impl Replicas {
                     .was_in_isr_since(key, placed.unclean_epoch),
             };
             partition.on_new_leader(turn, placed, succession);
-            mutant!(TruncateToHighWatermark => self.truncate_to_high_watermark(turn, id));
+            // What followers did before KIP-101, which loses committed records.
+            mutant!(TruncateToHighWatermark => if let Err(fault) = truncate_to(turn, partition, partition.hw()) {
+                self.fail(turn, id, fault)
+            });
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
             self.following.add(turn, id, follower.leader);
-        }
-    }
-
-    /// What followers did before KIP-101, which loses committed records. Only a mutant calls it.
-    fn truncate_to_high_watermark(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let partition = self.table.partition_mut(id);
-        if let Err(fault) = truncate_to(turn, partition, partition.hw()) {
-            self.fail(turn, id, fault);
         }
     }
 

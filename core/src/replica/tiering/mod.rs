@@ -275,6 +275,9 @@ impl Tiering {
         }
         self.sweeps.end_backoff();
         self.check.on_timer();
+        if turn.is_controller() {
+            self.check.on_controller_timer(turn.image);
+        }
     }
 
     /// Retries what has failed for one partition, and applies its retention if this broker leads it.

@@ -28,6 +28,24 @@ use crate::wire::Uuid;
 /// After this many timers, the next broker writes the marker without a broker's id.
 const TIMERS_PER_WRITER: usize = 3;
 
+/// A marker that is ahead of the metadata is another history's once the metadata was confirmed as current this often. The first confirmation
+/// may have waited for the metadata, and the second may have been on its way, when the marker was listed.
+const CONFIRMATIONS: u8 = 3;
+
+/// A marker from beyond this broker's metadata, which may only lag.
+///
+/// 1. The controller changes, and the new one commits index 11.
+/// 2. Broker 1 applies that, and writes its marker.
+/// 3. Broker 2 is still at index 10, and lists the marker. Checks can follow each other at once, so the next one proves nothing.
+///
+/// The point is kept and not its key, because a running copy keeps replacing its marker.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Suspect {
+    point: Point,
+    /// How often the metadata has been confirmed as current since.
+    confirmations: u8,
+}
+
 /// The work that waits for a check.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Waiting {
@@ -58,8 +76,9 @@ pub(super) struct StoreCheck {
     proposed: Option<Uuid>,
     /// The markers of other histories, and of clusters that read this one's objects.
     others: BTreeSet<String>,
-    /// Markers from beyond this broker's metadata, which may only lag. One that is still there at the next check is another history's.
-    ahead: BTreeSet<String>,
+    /// The last listing has a marker from beyond this broker's metadata that is not among `others`.
+    has_marker_ahead: bool,
+    suspect: Option<Suspect>,
     /// A listing has had no marker of another history, so any other one has started after this one.
     has_been_alone: bool,
     /// The directories, as for a sweep, in which another history has left objects that the metadata does not list.
@@ -90,6 +109,22 @@ impl StoreCheck {
         };
     }
 
+    fn confirm(&mut self, times: u8) {
+        if let Some(suspect) = &mut self.suspect {
+            suspect.confirmations = (suspect.confirmations + times).min(CONFIRMATIONS);
+        }
+    }
+
+    /// The active controller sends no heartbeats, so its timers stand for them. They give it time to notice that it was deposed, which does
+    /// not matter if no other broker writes markers.
+    pub(super) fn on_controller_timer(&mut self, image: &Image) {
+        self.confirm(if image.brokers.len() == 1 {
+            CONFIRMATIONS
+        } else {
+            1
+        });
+    }
+
     pub(super) fn is_cluster_store(&self, image: &Image) -> bool {
         mutant!(AnyStoreIsTrusted => return true);
         (image.store_id()).is_some_and(|id| self.store_ids.contains(&id))
@@ -103,7 +138,7 @@ impl StoreCheck {
     /// Returns true if the last listing had no marker of another history.
     pub(super) fn is_only_history(&self) -> bool {
         self.has_been_alone
-            && self.ahead.is_empty()
+            && !self.has_marker_ahead
             && !self.others.iter().any(|key| is_history(key))
     }
 
@@ -120,11 +155,16 @@ impl StoreCheck {
 
     pub(super) fn may_have_others(&self) -> bool {
         mutant!(OtherHistoryIgnored => return false);
-        self.has_others() || !self.ahead.is_empty()
+        self.has_others() || self.has_marker_ahead
     }
 }
 
 impl Tiering {
+    /// Records that this broker has all metadata that the controller had when it answered a heartbeat.
+    pub(in crate::replica) fn on_metadata_confirmed(&mut self) {
+        self.check.confirm(1);
+    }
+
     /// Returns the id of the store that this broker has, if it has seen one.
     pub(crate) fn store_id(&self, image: &Image) -> Option<Uuid> {
         let ids = &self.check.store_ids;
@@ -385,32 +425,29 @@ impl StoreCheck {
     fn read_markers(&mut self, image: &Image, keys: Vec<String>) -> Vec<String> {
         self.store_ids = store_ids(&keys);
         let (mut own, mut others, mut ahead) =
-            ([Vec::new(), Vec::new()], BTreeSet::new(), BTreeSet::new());
+            ([Vec::new(), Vec::new()], BTreeSet::new(), Vec::new());
         for key in keys {
-            match Marker::parse(&key) {
-                Some(Marker::History(at, writer))
-                    if Point::of_marker(&key)
-                        .is_some_and(|(point, _)| image.place(point) == Place::Own) =>
-                {
-                    own[usize::from(writer.is_some())].push((at, key))
+            let Some((point, writer)) = Point::of_marker(&key) else {
+                if let Some(Marker::Reader(_) | Marker::Successor(_)) = Marker::parse(&key) {
+                    others.insert(key);
                 }
-                Some(Marker::History(at, _))
-                    if at.index > image.index
-                        && !self.ahead.contains(&key)
-                        && self.others.is_empty() =>
-                {
-                    ahead.insert(key);
+                continue;
+            };
+            match image.place(point) {
+                // Age does not clear a marker that is known to be another history's.
+                Place::Forgotten if self.others.contains(&key) => _ = others.insert(key),
+                Place::Own | Place::Forgotten => {
+                    own[usize::from(writer.is_some())].push((point.at, key))
                 }
-                Some(Marker::History(..) | Marker::Reader(_) | Marker::Successor(_)) => {
-                    _ = others.insert(key)
-                }
-                Some(Marker::Store(_)) | None => {}
+                Place::Foreign if point.at.index > image.index => ahead.push((point, key)),
+                Place::Foreign | Place::Inherited => _ = others.insert(key),
             }
         }
+        others.extend(self.judge_markers_ahead(image, ahead));
         let is_wrong_store = image.store_id().is_some() && !self.is_cluster_store(image);
         self.has_been_alone |=
-            !is_wrong_store && ahead.is_empty() && !others.iter().any(|key| is_history(key));
-        (self.others, self.ahead) = (others, ahead);
+            !is_wrong_store && !self.has_marker_ahead && !others.iter().any(|key| is_history(key));
+        self.others = others;
         let [plain, mut with_id] = own.each_mut().map(|markers| {
             markers.sort_by_key(|(at, _)| at.index);
             markers.pop()
@@ -432,4 +469,40 @@ impl StoreCheck {
             .map(|(_, key)| key)
             .collect()
     }
+
+    /// Returns those of the markers from beyond the image that are another history's. The rest only stop deletions until the next check.
+    fn judge_markers_ahead(&mut self, image: &Image, ahead: Vec<(Point, String)>) -> Vec<String> {
+        let (lagging, suspected): (Vec<_>, Vec<_>) =
+            (ahead.into_iter()).partition(|(point, _)| point.is_in_latest_run_of(image));
+        let earlier = self.suspect.filter(|it| {
+            image.place(it.point) == Place::Foreign && !it.point.is_in_latest_run_of(image)
+        });
+        let is_proven = earlier.is_some_and(|it| {
+            it.confirmations >= CONFIRMATIONS || it.point.at.index <= image.index
+        });
+        let latest = suspected
+            .iter()
+            .map(|(point, _)| *point)
+            .max_by_key(|point| point.at.index);
+        if is_proven
+            || self
+                .others
+                .iter()
+                .any(|key| Point::of_marker(key).is_some())
+        {
+            (self.suspect, self.has_marker_ahead) = (None, !lagging.is_empty());
+            return suspected.into_iter().map(|(_, key)| key).collect();
+        }
+        self.has_marker_ahead = latest.is_some() || !lagging.is_empty();
+        self.suspect = latest.map(|point| {
+            earlier.unwrap_or(Suspect {
+                point,
+                confirmations: 0,
+            })
+        });
+        Vec::new()
+    }
 }
+
+#[cfg(test)]
+mod tests;
