@@ -7,14 +7,18 @@ use highwater_core::{Note, Notice};
 
 use super::*;
 
-/// The directory of [`OTHER`], and the incarnation of its first process.
+/// The first directory of [`OTHER`].
 const FIRST: Uuid = Uuid([7; 16]);
+
+/// The process of [`OTHER`] that the backup knows.
+const BACKED_UP: Uuid = Uuid([6; 16]);
 
 /// Returns the metadata of a backup, after its restore, and a bookmark of the history that has followed the backup.
 ///
 /// Both brokers have the topic `both`, and each has one partition of `single`.
 fn restored_metadata() -> (Alone, String) {
-    let (mut original, ..) = controller();
+    let mut original = Alone::new();
+    original.register_as(OTHER, |request| request.incarnation_id = BACKED_UP);
     original.create_topic("both", 1, 2);
     original.create_topic("single", 2, 1);
     let restored = original.restart();
@@ -78,7 +82,7 @@ fn a_newer_directory_does_not_lead_by_an_outdated_isr() {
 fn a_directory_of_another_history_is_an_old_copy_if_the_broker_has_run_since() {
     let (mut alone, later) = restored_metadata();
     let own = alone.node.image().bookmark().unwrap();
-    assert!(!returns(&mut alone, 20, FIRST, &own));
+    assert!(!returns(&mut alone, 20, BACKED_UP, &own));
     assert!(returns(&mut alone, 9, Uuid([8; 16]), &later));
 }
 
