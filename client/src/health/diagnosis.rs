@@ -135,7 +135,9 @@ impl<'a> Index<'a> {
                 .or_else(|| self.about(subject, &[Kind::WentBack, Kind::ForeignNode])),
             Kind::NoController => self.any(&[Kind::WentBack]).or_else(|| self.any(&DOWN)),
             Kind::OfflinePartition => (found.missing.iter().find_map(down))
-                .or_else(|| self.about(subject, &[Kind::FailedReplica])),
+                .or_else(|| self.about(subject, &[Kind::FailedReplica]))
+                // After a restore of the metadata, no ISR is trusted.
+                .or_else(|| self.any(&[Kind::WentBack])),
             Kind::UnderReplicated => {
                 let of_partition = self.about(
                     subject,

@@ -11,32 +11,32 @@ use crate::storage::folders::{DAMAGED, discard};
 use crate::storage::unrecovered::Quarantine;
 
 impl Opener {
-    /// Runs `work` in the turn of a log's directory, and then has the data directory listed again.
+    /// Runs `work` in the turn of a log's directory, and has the data directory listed again if it returns a reason.
     fn change_findings<F>(&self, folder: &str, work: impl FnOnce(PathBuf) -> F + Send + 'static)
     where
-        F: Future<Output = Quarantine> + Send + 'static,
+        F: Future<Output = Option<Quarantine>> + Send + 'static,
     {
         let (data, mut turn) = (self.data.clone(), self.turns.next(folder));
         let watcher = self.quarantines.clone();
         self.works.spawn(async move {
             turn.come().await;
-            let _ = watcher.send(work(data).await);
+            if let Some(change) = work(data).await {
+                let _ = watcher.send(change);
+            }
         });
     }
 
     pub(in crate::storage) fn store(&self, finding: Finding) {
         self.change_findings(&finding.subject.clone(), async move |data| {
-            match (finding.kind, finding.cause) {
-                (Kind::RolledBack, _) if findings::store_loss(&data, &finding).await.is_err() => {
-                    return Quarantine::Unstored(finding);
-                }
-                // After a failure the directory is listed without its cause.
-                (Kind::Quarantined, Some(cause)) => {
-                    _ = findings::store_cause(&data.join(&*finding.subject), cause).await
-                }
-                _ => {}
+            if finding.kind == Kind::RolledBack {
+                return Some(match findings::store_loss(&data, &finding).await {
+                    Ok(()) => Quarantine::Other,
+                    Err(_) => Quarantine::Unstored(finding),
+                });
             }
-            Quarantine::Other
+            // After a failure the directory is listed without its cause. The quarantine that follows has it listed.
+            _ = findings::store_cause(&data.join(&*finding.subject), finding.cause?).await;
+            None
         });
     }
 
@@ -45,7 +45,7 @@ impl Opener {
             if let Err(error) = findings::store_divergence(&data.join(&folder)).await {
                 tracing::warn!(event = "divergence_write_failed", folder, %error, "failed to record that this log has diverged, so the health check may miss that once it is quarantined");
             }
-            Quarantine::Other
+            Some(Quarantine::Other)
         });
     }
 
@@ -65,11 +65,11 @@ impl Opener {
             match discarded {
                 Ok(()) => {
                     tracing::warn!(event = "finding_discarded", name, "deleted a quarantined directory or the report of a loss, at an operator's request");
-                    Quarantine::Discarded(name)
+                    Some(Quarantine::Discarded(name))
                 }
                 Err(error) => {
                     tracing::error!(event = "finding_not_discarded", name, %error, "failed to delete a quarantined directory or the report of a loss");
-                    Quarantine::Other
+                    None
                 }
             }
         });
