@@ -40,7 +40,7 @@ enum Command {
     Health(health::Options),
     /// List and delete the quarantined copies of replicas, which retention never deletes.
     Quarantine(quarantine::Quarantine),
-    /// Show reports of lost records or later metadata, and end them. Retention and compaction resume with the last one of later metadata.
+    /// Show reports of lost records or later metadata, and end them. A report of later metadata must be named, and retention resumes with the last one.
     AcceptLoss(selection::Selection),
     /// Show each broker's log directories, with their size and free space.
     #[command(alias = "logdirs")]

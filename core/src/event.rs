@@ -253,6 +253,8 @@ pub struct QuarantinedLog {
     pub first: Offset,
     /// Its last record.
     pub last: Option<StoredRecord>,
+    /// Corruption or a gap ends its log, and bytes follow that may be records.
+    pub has_unread_tail: bool,
     /// The last record that it knew to be committed.
     pub committed: Option<StoredRecord>,
     /// The commit point of a damaged directory, if its records end before that.

@@ -77,7 +77,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "Partitions led by a reject acks=all produces."
-              runbook: docs/troubleshooting.md#offline-partitions
+              runbook: docs/troubleshooting.md#under-replicated-partitions
 
   - interval: 1m
     input_series:
@@ -91,7 +91,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "Partitions led by a have replicas outside the ISR."
-              runbook: docs/troubleshooting.md#offline-partitions
+              runbook: docs/troubleshooting.md#under-replicated-partitions
 
   - interval: 1m
     input_series:
@@ -107,7 +107,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "warning"}
             exp_annotations:
               summary: "A broker is fenced."
-              runbook: docs/troubleshooting.md#offline-partitions
+              runbook: docs/troubleshooting.md#dead-brokers
 
   - interval: 1m
     input_series:
@@ -253,7 +253,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "warning"}
             exp_annotations:
               summary: "A voter of the controller quorum does not respond."
-              runbook: docs/troubleshooting.md#no-active-controller
+              runbook: docs/troubleshooting.md#silent-voters
 
   - interval: 1m
     input_series:
@@ -281,7 +281,7 @@ tests:
           - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "a has restarted without the only replica of some partitions."
-              runbook: docs/cluster-changes.md#replace-a-disk
+              runbook: docs/troubleshooting.md#lost-replicas
 
   - interval: 1m
     input_series:
@@ -365,7 +365,7 @@ tests:
           - exp_labels: {job: "highwater", severity: "warning"}
             exp_annotations:
               summary: "An internal topic has fewer replicas than are configured."
-              runbook: docs/reference/configuration.md#internal-topics
+              runbook: docs/troubleshooting.md#internal-topics-with-too-few-replicas
 
   - interval: 1m
     input_series:
@@ -381,7 +381,7 @@ tests:
           - exp_labels: {job: "highwater", key: "flush", severity: "warning"}
             exp_annotations:
               summary: "The brokers have different values of flush."
-              runbook: docs/cluster-changes.md#add-a-broker
+              runbook: docs/troubleshooting.md#differing-defaults
 
   # A registered broker has never had a target.
   - interval: 1m
@@ -607,7 +607,7 @@ tests:
       - alertname: HighwaterLaterHistory
         eval_time: 45m
         exp_alerts:
-          - exp_labels: {job: "highwater", instance: "a", kind: "later_history", severity: "critical"}
+          - exp_labels: {job: "highwater", instance: "a", kind: "later_history", severity: "warning"}
             exp_annotations:
               summary: "a has found a later history of its cluster in the object store."
               runbook: docs/troubleshooting.md#a-later-history-in-the-object-store

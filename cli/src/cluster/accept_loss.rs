@@ -44,6 +44,25 @@ pub(super) async fn run(
             "a node's metadata went back in time, which this does not repair; see docs/troubleshooting.md#nodes-that-went-back-in-time",
         );
     }
+    let client_state = [
+        Kind::GroupBeyondEnd,
+        Kind::HangingTransaction,
+        Kind::RolledBackProducer,
+    ];
+    if (health.findings.iter()).any(|it| client_state.contains(&it.kind)) {
+        warn(
+            "`highwater cluster health` names groups or transactions to repair, and may name fewer once the reports have ended",
+        );
+    }
+    // The operator must have had the chance to read the configs, because retention deletes for good.
+    for loss in losses.extract_if(.., |it| {
+        selection.all && it.report.starts_with(LATER_METADATA)
+    }) {
+        warn(&format!(
+            "--all leaves later metadata: check the configs, and then run `highwater cluster accept-loss {}`",
+            loss.report
+        ));
+    }
     let mut names = Vec::from_iter(
         losses
             .iter()

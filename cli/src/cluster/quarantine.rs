@@ -27,6 +27,9 @@ enum Command {
         /// Also delete a copy whose partition lacks some of its records, or may lack them. Those records are LOST.
         #[arg(long)]
         force: bool,
+        /// Choose only the copies with this verdict. With `expired`, --force deletes only records that retention has deleted already.
+        #[arg(long, conflicts_with = "names", value_parser = [REDUNDANT, "expired", "needed", "unknown"])]
+        verdict: Option<String>,
     },
 }
 
@@ -59,7 +62,12 @@ pub(super) async fn run(
     command: Quarantine,
 ) -> Result<(), Failure> {
     let (mut copies, is_complete) = list(client).await?;
-    let Some(Command::Delete { selection, force }) = command.command else {
+    let Some(Command::Delete {
+        selection,
+        force,
+        verdict,
+    }) = command.command
+    else {
         show(out, &copies)?;
         return Selection::require_complete(is_complete);
     };
@@ -68,6 +76,7 @@ pub(super) async fn run(
         |it| &it.copy,
         "`highwater cluster quarantine` lists the copies",
     )?;
+    copies.retain(|it| verdict.as_ref().is_none_or(|wanted| it.verdict == wanted));
     show(out, &copies)?;
     let is_own = |it: &Copy| it.cause.as_deref() != Some(Cause::OperatorCopy.name());
     let (chosen, kept): (Vec<_>, Vec<_>) = copies
@@ -75,7 +84,7 @@ pub(super) async fn run(
         .partition(|it| is_own(it) && (force || it.verdict == REDUNDANT));
     let why = |it: &Copy| match is_own(it) {
         true => format!(
-            "{} stays, because {}: save its records, and add --force",
+            "{} stays, because {}: save the records that you need, and add --force",
             it.copy, it.reason
         ),
         false => format!(
@@ -118,6 +127,10 @@ async fn list(client: &mut Client) -> Result<(Vec<Copy>, bool), Failure> {
         for copy in &response.copies {
             let (verdict, reason) = match health::redundancy(client, &health, broker, copy).await {
                 Redundancy::Redundant(why) => (REDUNDANT, why.to_owned()),
+                Redundancy::Expired(start) => (
+                    "expired",
+                    format!("the partition has deleted the records below offset {start}"),
+                ),
                 Redundancy::Needed(why) => ("needed", why),
                 Redundancy::Unknown(why) => ("unknown", why),
             };

@@ -63,8 +63,9 @@ fn later_metadata_shows_its_configs_before_retention_resumes() {
         "cluster accept-loss --all --dry-run",
         "topic t retention.ms=-1",
     );
-    node.fails("cluster health", "", "suspended retention and compaction");
     node.ok("cluster accept-loss --all");
+    node.fails("cluster health", "", "suspended retention and compaction");
+    node.ok("cluster accept-loss __cluster_metadata-0/metadata-rolled-back@1");
     wait_for_health(&node, HEALTHY);
 }
 
@@ -97,7 +98,7 @@ fn a_copy_is_deleted_without_force_only_if_its_partition_has_all_its_records() {
     );
     assert_eq!(
         column(&rows, "verdict"),
-        json!(["unknown", "redundant", "needed", "needed", "redundant"])
+        json!(["unknown", "redundant", "needed", "expired", "redundant"])
     );
     assert_eq!(column(&rows, "end_offset"), json!([2, 3, 5, 3, 3]));
     assert!(rows[0]["bytes"].as_u64() > Some(0));
@@ -123,8 +124,27 @@ fn a_copy_is_deleted_without_force_only_if_its_partition_has_all_its_records() {
     node.ok("cluster quarantine delete --all");
     assert_eq!(count(), 4);
     assert!(!node.directory.join("data/whole-0.x-stray").exists());
+    node.ok("cluster quarantine delete --all --force --verdict expired");
+    assert_eq!(count(), 3);
     node.ok("cluster quarantine delete --all --force");
     assert_eq!(count(), 1);
     assert_eq!(node.ok("consume whole"), numbers(3));
     wait_for_health(&node, HEALTHY);
+}
+
+#[test]
+fn an_equal_last_record_does_not_make_a_copy_with_other_evidence_redundant() {
+    let node = Node::start("doubtful-copies");
+    node.pipe("produce t", numbers(3));
+    let node = while_stopped(
+        node,
+        "cd data; for it in cause gap tail; do cp -a t-0 t-0.$it-stray; done
+         echo lost_object >t-0.cause-stray/highwater.cause; echo x >t-0.gap-stray/gap.1.log
+         seq 100 >>t-0.tail-stray/00000000000000000000.log",
+    );
+    node.wait_for("cluster quarantine", "t-0.tail-stray");
+    assert_eq!(
+        column(&node.json("cluster quarantine"), "verdict"),
+        json!(["unknown", "unknown", "unknown"])
+    );
 }

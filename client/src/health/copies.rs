@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use highwater_core::ErrorCode;
 use highwater_core::finding::{Cause, Finding, Kind};
 use highwater_core::records::Header;
 use highwater_core::wire::generated::OffsetForLeaderEpochRequest;
@@ -12,6 +11,7 @@ use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 use highwater_core::wire::live::describe_findings_response::{DescribedCopy, ExpectedRecord};
+use highwater_core::{ErrorCode, Offset};
 
 use super::{Found, Health, Observed};
 use crate::admin::{Warn, topics};
@@ -30,6 +30,8 @@ pub enum Redundancy {
     Redundant(&'static str),
     /// Its partition lacks records that it has.
     Needed(String),
+    /// Its partition has its last record, or had it, but has deleted the records below this offset.
+    Expired(Offset),
     Unknown(String),
 }
 
@@ -111,18 +113,13 @@ pub async fn redundancy(
         .offsets(led.topic, &[led.partition], When::Start)
         .await;
     let start = start.ok().and_then(|it| it.get(&led.partition).copied());
-    match (start, led.has_all(client, &copy.last).await) {
+    let start = match (start, led.has_all(client, &copy.last).await) {
         (_, Some(false)) => {
             return Redundancy::Needed("the partition lacks its last records".into());
         }
-        (Some(start), _) if copy.first_offset < start.min(copy.end_offset) => {
-            return Redundancy::Needed(format!(
-                "the partition has deleted the records below offset {start}"
-            ));
-        }
-        (Some(_), Some(true)) => {}
+        (Some(start), Some(true)) => start,
         _ => return unknown("its partition's leader does not answer"),
-    }
+    };
     let partition = format!("{}-{}", led.topic, led.partition);
     let is_at_risk = |it: &Found| match it.kind {
         Kind::UnderReplicated
@@ -130,22 +127,45 @@ pub async fn redundancy(
         | Kind::FailedReplica
         | Kind::LostObject
         | Kind::UnreadableObject => it.subject.split(':').next() == Some(&partition),
+        Kind::RolledBack | Kind::LostReplica => it.may_have_lost(&partition),
         // Objects may be lost without anything to show it.
         Kind::FailingStore | Kind::WrongStore => true,
         _ => false,
     };
-    // Two histories can have the same epochs, and outdated configs can have compacted the leader's earlier records.
-    let is_doubtful = health
+    // Two histories can have the same epochs.
+    let lacks_checksum = health
         .seen
         .reports
         .has(broker, Kind::UnrecoveredCopy, &copy.name)
-        && (copy.name.ends_with("-overruled") || copy.last.iter().any(|it| it.crc < 0));
-    if health.seen.reports.is_incomplete || health.findings.iter().any(is_at_risk) {
-        unknown("its partition is not known to be healthy")
-    } else if is_doubtful {
+        && copy.last.iter().any(|it| it.crc < 0);
+    if copy.may_have_more {
+        unknown("it may have records after those that can be read")
+    } else if lacks_checksum || !is_prefix_of_partition(copy) {
         unknown("its earlier records may differ from the partition's")
+    } else if health.seen.reports.is_incomplete || health.findings.iter().any(is_at_risk) {
+        unknown("its partition is not known to be healthy")
+    } else if copy.first_offset < start.min(copy.end_offset) {
+        Redundancy::Expired(start)
     } else {
         Redundancy::Redundant("the partition has all its records")
+    }
+}
+
+/// Returns true if an equal last record shows that the earlier ones are equal too. The other causes, such as a lost object or outdated
+/// configs, are themselves evidence that the partition lacks earlier records.
+fn is_prefix_of_partition(copy: &DescribedCopy) -> bool {
+    use Cause::{AddedAgain, Corrupt, MovedAway, NotInMetadata, NotInSnapshot, OperatorCopy};
+    match Cause::parse(&copy.cause) {
+        Some(cause) => [
+            AddedAgain,
+            Corrupt,
+            MovedAway,
+            NotInMetadata,
+            NotInSnapshot,
+            OperatorCopy,
+        ]
+        .contains(&cause),
+        None => copy.name.ends_with("-damaged"),
     }
 }
 

@@ -40,9 +40,10 @@ impl Diagnosis {
         let is_loss = self.findings.iter().any(|it| LOSSES.contains(&it.kind));
         let clients = (self.consequences.values())
             .filter(|all| is_loss && CLIENT_STATE.contains(&all[0].kind));
+        let is_abridged = clients.clone().any(|all| all.len() > MAX_REMEDIES);
         let mut commands = Vec::new();
         for found in clients
-            .chain([&self.findings])
+            .chain((!is_abridged).then_some(&self.findings))
             .flat_map(|all| all.iter().take(MAX_REMEDIES))
         {
             for command in remedy::commands(found) {
@@ -51,6 +52,9 @@ impl Diagnosis {
                 }
             }
         }
+        commands.extend(
+            is_abridged.then(|| "highwater cluster health    # has more to repair".to_owned()),
+        );
         commands
     }
 
@@ -233,7 +237,7 @@ mod tests {
         assert_eq!(
             diagnose(&findings)[0].commands(),
             [
-                "highwater transactions fence app",
+                "highwater transactions fence app    # aborts its open transaction, so save those records first",
                 "highwater cluster accept-loss t-0-rolled-back@1"
             ]
         );

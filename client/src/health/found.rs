@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::Deref;
 
-use highwater_core::finding::{Finding, Kind};
+use highwater_core::finding::{Cause, Finding, Kind};
 use highwater_core::health::{LATER_METADATA, ROLLED_BACK};
 use highwater_core::wire::Str;
 
@@ -52,6 +52,24 @@ impl Found {
             .parse()
             .ok()
             .filter(|_| kinds.contains(&self.kind))
+    }
+
+    /// Returns true if this is a loss that may have taken records of `TOPIC-PARTITION`.
+    pub(super) fn may_have_lost(&self, partition: &str) -> bool {
+        let rest = self.subject.strip_prefix(partition);
+        match self.kind {
+            Kind::LaterMetadata => true,
+            Kind::RolledBack | Kind::LostReplica => {
+                let broker = self.subject.strip_prefix("broker.");
+                rest == Some("") || broker.is_some_and(|id| id.parse::<u32>().is_ok())
+            }
+            // An operator's copy can have any name.
+            Kind::UnrecoveredCopy => {
+                self.cause == Some(Cause::OperatorCopy)
+                    || rest.is_some_and(|it| it.starts_with(['.', '-']))
+            }
+            _ => false,
+        }
     }
 
     /// Returns its entry in the lists of the JSON output, which is also the name that the commands take.

@@ -8,7 +8,7 @@ use highwater_core::records::Header;
 use highwater_core::wire::generated::offset_fetch_response::OffsetFetchResponseGroup;
 
 use super::copies::READ_TIMEOUT;
-use super::{Reports, epochs};
+use super::{Found, Reports, epochs};
 use crate::admin::{Warn, groups, topics};
 use crate::{Client, Committed, Error, Topic, When};
 
@@ -17,12 +17,19 @@ const LOCAL_START: When = When::At(-4);
 
 /// How closely committed leader epochs are compared.
 #[derive(Clone, Copy)]
-pub(super) struct Depth {
-    /// Without a known loss, an epoch that does not fit its offset is no evidence that the group has read another history. Sarama repeats
+pub(super) struct Depth<'a> {
+    /// Without a known loss among these, an epoch that does not fit its offset is no evidence that the group has read another history. Sarama repeats
     /// the epoch that it found at its start, kafka-go commits 0, and any client can commit that of a leader which never writes.
-    pub(super) has_loss: bool,
+    pub(super) findings: &'a [Found],
     /// A leader knows only the epochs of its local log, so an earlier commit needs a read of its last record.
     pub(super) reads_objects: bool,
+}
+
+impl Depth<'_> {
+    fn has_loss(self, commit: &EpochCommit) -> bool {
+        let partition = format!("{}-{}", commit.topic, commit.partition);
+        self.findings.iter().any(|it| it.may_have_lost(&partition))
+    }
 }
 
 /// An offset that was committed with the leader epoch of the last record read.
@@ -87,7 +94,7 @@ pub(super) async fn find(
     brokers: &[i32],
     topics: &[Topic],
     reports: &Reports,
-    depth: Depth,
+    depth: Depth<'_>,
     warn: Warn<'_>,
 ) -> (Vec<Finding>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
@@ -154,7 +161,7 @@ pub(super) async fn find(
     for (one, verdict) in with_epochs.iter().zip(verdicts) {
         let subject = format!("{}:{}-{}", one.group, one.topic, one.partition);
         match verdict {
-            Some(Some(Cause::OtherEpoch)) if !depth.has_loss => {
+            Some(Some(Cause::OtherEpoch)) if !depth.has_loss(one) => {
                 found.push(Finding::new(Kind::StaleGroupEpoch, subject))
             }
             Some(Some(cause)) => {
@@ -178,7 +185,7 @@ async fn compare_epochs(
     client: &mut Client,
     (brokers, topics): (&[i32], &[Topic]),
     commits: &[EpochCommit],
-    depth: Depth,
+    depth: Depth<'_>,
 ) -> Vec<Option<Option<Cause>>> {
     let wanted = commits.iter().map(EpochCommit::key).collect();
     let ends = epochs::ends(client, (brokers, topics), wanted).await;
@@ -202,7 +209,7 @@ async fn compare_epochs(
         {
             epoch = one.read_epoch(client).await?;
         }
-        let differs = epoch > one.epoch || depth.has_loss && (0..one.epoch).contains(&epoch);
+        let differs = epoch > one.epoch || (0..one.epoch).contains(&epoch) && depth.has_loss(one);
         Some(differs.then_some(Cause::OtherEpoch))
     };
     let mut verdicts = Vec::new();

@@ -79,15 +79,7 @@ pub async fn assess(
     let (copies, has_all_copies) = copies::find(client, &seen, can_read_objects, warn).await;
     findings.extend(copies);
     let depth = groups::Depth {
-        has_loss: has(
-            &findings,
-            &[
-                Kind::LaterMetadata,
-                Kind::RolledBack,
-                Kind::UnrecoveredCopy,
-                Kind::LostReplica,
-            ],
-        ),
+        findings: &findings,
         reads_objects: can_read_objects && !is_polled,
     };
     let (groups, has_all_groups) =

@@ -4,7 +4,7 @@ use highwater_core::finding::{Cause, Kind};
 
 use super::Found;
 
-/// Returns the commands in order. The first one never loses records unless the finding already says that they are lost.
+/// Returns the commands in order.
 pub(super) fn commands(found: &Found) -> Vec<String> {
     let (subject, label) = (&*found.subject, quoted(&found.label()));
     let node = found.node().or(found.broker).unwrap_or(-1);
@@ -40,13 +40,16 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
             "highwater configs unset broker all remote.log.predecessors".into(),
         ],
         Kind::GroupBeyondEnd => {
-            let to = if found.cause == Some(Cause::OffsetBeyondEnd) { "end" } else { "start" };
+            let (to, condition) = match found.cause {
+ Some(Cause::OffsetBeyondEnd) => ("end", "stop its consumers first; if producers have written since the loss, use --to start"),
+ _ => ("start", "stop its consumers first; they then repeat their input"),
+};
             let group = quoted(before_colon);
-            vec![format!("highwater groups reset --topic {topic}:{partition} --to {to} {}    # stop its consumers first", positional(&group))]
+            vec![format!("highwater groups reset --topic {topic}:{partition} --to {to} {}    # {condition}", positional(&group))]
         }
         Kind::StaleGroupEpoch => vec![format!("highwater groups lag {}", positional(&quoted(before_colon)))],
-        Kind::RolledBackProducer => vec![format!("highwater transactions fence {}", positional(&label))],
-        Kind::HangingTransaction => vec![format!("highwater transactions abort --topic {topic} --partition {partition} --start-offset {after_colon}")],
+        Kind::RolledBackProducer => vec![format!("highwater transactions fence {}    # aborts its open transaction, so save those records first", positional(&label))],
+        Kind::HangingTransaction => vec![format!("highwater transactions abort --topic {topic} --partition {partition} --start-offset {after_colon}    # after a restore, save its records first")],
         Kind::NoController => vec!["highwater start FILE    # on each voter that is down".into()],
         Kind::DeadBroker | Kind::SilentVoter => vec![format!("highwater start FILE    # on node {node}; if it is running, read its log")],
         Kind::UnreachableBroker => vec![format!("highwater cluster    # shows the address at which node {node} does not respond")],
@@ -94,7 +97,9 @@ mod tests {
         let found = Found::new(Kind::HangingTransaction, "my-topic-3:70");
         assert_eq!(
             commands(&found),
-            ["highwater transactions abort --topic my-topic --partition 3 --start-offset 70"]
+            [
+                "highwater transactions abort --topic my-topic --partition 3 --start-offset 70    # after a restore, save its records first"
+            ]
         );
     }
 }

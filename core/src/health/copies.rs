@@ -33,7 +33,13 @@ pub(crate) fn describe(
         return described;
     };
     let last = log.last.map(|last| expected(image, log, last));
+    // The ISR has replaced a corrupt replica, unless an election has let a shorter log lead since.
+    let last_epoch = log.last.map_or(0, |last| last.epoch);
+    let is_replaced = copy.name.ends_with("-damaged")
+        && (image.partition(log.topic_id, log.partition))
+            .is_some_and(|placed| placed.unclean_epoch <= last_epoch);
     DescribedCopy {
+        may_have_more: (log.has_unread_tail || log.missing_end.is_some()) && !is_replaced,
         topic_id: log.topic_id,
         partition: log.partition,
         is_topic_deleted: evidence.deleted_topics.contains(&log.topic_id),

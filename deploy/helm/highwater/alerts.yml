@@ -75,7 +75,7 @@ groups:
           severity: critical
         annotations:
           summary: "Partitions led by {{ $labels.instance }} reject acks=all produces."
-          runbook: docs/troubleshooting.md#offline-partitions
+          runbook: docs/troubleshooting.md#under-replicated-partitions
 
       - alert: HighwaterUnderReplicated
         expr: highwater_partitions_under_replicated > 0
@@ -84,7 +84,7 @@ groups:
           severity: warning
         annotations:
           summary: "Partitions led by {{ $labels.instance }} have replicas outside the ISR."
-          runbook: docs/troubleshooting.md#offline-partitions
+          runbook: docs/troubleshooting.md#under-replicated-partitions
 
       - alert: HighwaterBrokerFenced
         expr: max by (job) (highwater_brokers{state="fenced"}) > 0
@@ -93,7 +93,7 @@ groups:
           severity: warning
         annotations:
           summary: "A broker is fenced."
-          runbook: docs/troubleshooting.md#offline-partitions
+          runbook: docs/troubleshooting.md#dead-brokers
 
       - alert: HighwaterFailedLog
         expr: highwater_partitions{condition="failed"} > 0
@@ -129,7 +129,7 @@ groups:
           severity: warning
         annotations:
           summary: "A voter of the controller quorum does not respond."
-          runbook: docs/troubleshooting.md#no-active-controller
+          runbook: docs/troubleshooting.md#silent-voters
 
       # increase() needs a sample from before the loss. The second case is a count that Prometheus did not know an hour ago.
       # The third is a node that has restarted, and has reached its former count before its first scrape.
@@ -156,7 +156,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has restarted without the only replica of some partitions."
-          runbook: docs/cluster-changes.md#replace-a-disk
+          runbook: docs/troubleshooting.md#lost-replicas
 
       # The other kinds of highwater_findings have gauges and rules of their own.
       - alert: HighwaterMetadataWentBack
@@ -208,7 +208,7 @@ groups:
         expr: highwater_findings{kind="later_history"} > 0
         for: 5m
         labels:
-          severity: critical
+          severity: warning
         annotations:
           summary: "{{ $labels.instance }} has found a later history of its cluster in the object store."
           runbook: docs/troubleshooting.md#a-later-history-in-the-object-store
@@ -283,7 +283,7 @@ groups:
           severity: warning
         annotations:
           summary: "An internal topic has fewer replicas than are configured."
-          runbook: docs/reference/configuration.md#internal-topics
+          runbook: docs/troubleshooting.md#internal-topics-with-too-few-replicas
 
       - alert: HighwaterDifferingDefaults
         expr: count by (job, key) (count by (job, key, value) (highwater_default)) > 1
@@ -292,7 +292,7 @@ groups:
           severity: warning
         annotations:
           summary: "The brokers have different values of {{ $labels.key }}."
-          runbook: docs/cluster-changes.md#add-a-broker
+          runbook: docs/troubleshooting.md#differing-defaults
 
       - alert: HighwaterDiskAlmostFull
         expr: highwater_disk_free_bytes / highwater_disk_bytes < 0.15

@@ -95,7 +95,9 @@ async fn read_log(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>>
         return Ok(None);
     };
     let commit_point = read_mark(&directory).await?.unwrap_or(0);
-    let last = last_batch_below(&directory, Offset::MAX).await?;
+    let (last, is_at_end) = walk(&directory, Offset::MAX).await?;
+    let entries = disk::list(&directory).await?;
+    let has_gap = entries.iter().any(|entry| entry.name.starts_with("gap."));
     let committed = match last {
         Some(last) if last.header.end_offset() > commit_point => {
             last_batch_below(&directory, commit_point).await?
@@ -115,6 +117,7 @@ async fn read_log(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>>
             .max(checkpoint.and_then(recovery::log_start))
             .unwrap_or(0),
         last: last.map(StoredBatch::last_record),
+        has_unread_tail: has_gap || !is_at_end,
         committed: committed.map(StoredBatch::last_record),
         missing_end: (name.ends_with(DAMAGED) && committed_end < commit_point)
             .then_some(commit_point),
@@ -160,21 +163,28 @@ impl StoredBatch {
 }
 
 async fn last_batch_below(directory: &Path, end: Offset) -> io::Result<Option<StoredBatch>> {
-    let mut segments = segment_files(directory).await?;
+    Ok(walk(directory, end).await?.0)
+}
+
+/// Returns the last batch below `end`, and whether the search has read all bytes after it.
+async fn walk(directory: &Path, end: Offset) -> io::Result<(Option<StoredBatch>, bool)> {
+    let (mut segments, mut is_at_end) = (segment_files(directory).await?, true);
     segments.retain(|segment| segment.id.base < end);
     segments.sort_by_key(|segment| segment.id);
     for segment in segments.iter().rev() {
         let path = directory.join(segment.id.to_string());
         let file = File::open_in_background(&path, Open::Read).await?;
-        if let Some(last) = last_batch(&file, end).await? {
-            return Ok(Some(last));
+        let (last, position) = last_batch(&file, end).await?;
+        is_at_end &= position == segment.len;
+        if last.is_some() {
+            return Ok((last, is_at_end));
         }
     }
-    Ok(None)
+    Ok((None, is_at_end))
 }
 
-/// Returns a segment's last batch below `end`.
-async fn last_batch(file: &File, end: Offset) -> io::Result<Option<StoredBatch>> {
+/// Returns a segment's last batch below `end`, and the position at which the search has stopped.
+async fn last_batch(file: &File, end: Offset) -> io::Result<(Option<StoredBatch>, u64)> {
     let (mut headers, mut position, mut last) = (Headers::new(file), 0, None);
     while let Some(header) = headers.at(position).await?
         && (0..end).contains(&header.base_offset)
@@ -183,14 +193,17 @@ async fn last_batch(file: &File, end: Offset) -> io::Result<Option<StoredBatch>>
         last = (!header.is_hole()).then_some((header, position)).or(last);
         position += u64::from(header.len);
     }
-    let Some((header, position)) = last else {
-        return Ok(None);
+    let Some((header, at)) = last else {
+        return Ok((None, position));
     };
     let is_original = header.len <= MAX_CHECKED_BYTES
         && !header.may_be_compacted()
-        && check_stored(&file.read_at(position, header.len as usize).await?).is_some();
-    Ok(Some(StoredBatch {
-        header,
-        is_original,
-    }))
+        && check_stored(&file.read_at(at, header.len as usize).await?).is_some();
+    Ok((
+        Some(StoredBatch {
+            header,
+            is_original,
+        }),
+        position,
+    ))
 }

@@ -147,6 +147,8 @@ pub struct DescribedCopy {
     pub partition: i32,
     /// Versions 0+.
     pub is_topic_deleted: bool,
+    /// Versions 0+.
+    pub may_have_more: bool,
     /// Versions 0+, default -1.
     pub first_offset: i64,
     /// Versions 0+, default -1.
@@ -166,6 +168,7 @@ impl Default for DescribedCopy {
             topic_id: Uuid::ZERO,
             partition: -1,
             is_topic_deleted: false,
+            may_have_more: false,
             first_offset: -1,
             end_offset: -1,
             committed: Vec::new(),
@@ -175,7 +178,7 @@ impl Default for DescribedCopy {
 }
 
 impl Part for DescribedCopy {
-    const LEAST: usize = 50;
+    const LEAST: usize = 51;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
         let it = Self {
@@ -185,6 +188,7 @@ impl Part for DescribedCopy {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             is_topic_deleted: r.bool()?,
+            may_have_more: r.bool()?,
             first_offset: r.i64()?,
             end_offset: r.i64()?,
             committed: r.array(true, v)?,
@@ -201,6 +205,7 @@ impl Part for DescribedCopy {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.bool(self.is_topic_deleted);
+        w.bool(self.may_have_more);
         w.i64(self.first_offset);
         w.i64(self.end_offset);
         w.array(true, v, &self.committed)?;

@@ -74,7 +74,7 @@ fn what_kafka_writes_comes_back_the_same() {
 
 /// Whether a message is Highwater's own, of which Kafka knows nothing.
 fn is_ours(name: &str) -> bool {
-    const OURS: [&str; 8] = [
+    const OURS: [&str; 9] = [
         include_str!("../../../schemas/highwater/metadata.wire"),
         include_str!("../../../schemas/highwater/mirror.wire"),
         include_str!("../../../schemas/highwater/checkpoint.wire"),
@@ -83,6 +83,7 @@ fn is_ours(name: &str) -> bool {
         include_str!("../../../schemas/highwater/remote.wire"),
         include_str!("../../../schemas/highwater/share.wire"),
         include_str!("../../../schemas/highwater/snapshot.wire"),
+        include_str!("../../../schemas/highwater/findings.wire"),
     ];
     let mut words = OURS
         .into_iter()

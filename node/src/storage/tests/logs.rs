@@ -573,7 +573,12 @@ fn a_log_is_found_in_a_directory_of_any_name() {
             .unwrap();
         let mut found = Vec::new();
         quarantined::read_copies(&data, "at-12:00", &mut found).await;
-        let found = Vec::from_iter(found.iter().map(|(_, log)| (&*log.name, log.offset)));
+        let found = Vec::from_iter(found.iter().map(|(_, log)| {
+            (
+                &*log.name,
+                log.log.as_ref().unwrap().committed.unwrap().offset,
+            )
+        }));
         assert_eq!(found, [("at-12?00/old", end - 1)]);
         disk::remove_dir_all(&data).await.unwrap();
     });
