@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use highwater_client::Config;
-use highwater_client::health::{self, Diagnosis, Health};
+use highwater_client::health::{self, Found, Health, Problem};
 use highwater_core::finding::Kind;
 use highwater_io_sim::task;
 use madsim::runtime::NodeHandle;
@@ -58,23 +58,18 @@ impl Checker {
 pub(crate) async fn check_passes(world: &World, plan: &Plan, live: &[&Machine]) {
     let checker = Checker::new(world, plan, live);
     let is_dead = |id| live.iter().all(|node| node.broker != id);
-    let is_expected = |diagnosis: &&Diagnosis| {
-        diagnosis.problem.is_warning()
-            || (diagnosis.findings.iter()).all(|it| {
-                matches!(it.kind, Kind::DeadBroker | Kind::SilentVoter)
-                    && it.node().is_some_and(is_dead)
-            })
+    let is_expected = |found: &Found| match found.kind {
+        Kind::DeadBroker | Kind::SilentVoter => found.node().is_some_and(is_dead),
+        // The check is right about these groups.
+        Kind::GroupBeyondEnd => commits_counters(&found.subject),
+        kind => Problem::of(kind).is_warning(),
     };
     let passed = rest::comes_about(async || {
         let health = checker.check().await?;
-        if let Some(Diagnosis {
-            problem, findings, ..
-        }) = health.diagnoses.iter().find(|it| !is_expected(it))
-        {
-            return Err(format!(
-                "the health check fails with {}: {}",
-                problem.name, findings[0]
-            ));
+        let mut causes = health.diagnoses.iter().flat_map(|it| &it.findings);
+        if let Some(found) = causes.find(|it| !is_expected(it)) {
+            let problem = Problem::of(found.kind).name;
+            return Err(format!("the health check fails with {problem}: {found}"));
         }
         match health
             .incomplete
@@ -88,4 +83,10 @@ pub(crate) async fn check_passes(world: &World, plan: &Plan, live: &[&Machine]) 
     if let Err(what) = passed.await {
         world.violate("healthy", what);
     }
+}
+
+/// Takes `GROUP:TOPIC-PARTITION`. The group admin, and the workloads that name a group after its topic, commit numbers of their own.
+fn commits_counters(subject: &str) -> bool {
+    let (group, partition) = subject.split_once(':').unwrap_or_default();
+    group.starts_with("kept-") || partition.strip_suffix("-0") == Some(group)
 }
