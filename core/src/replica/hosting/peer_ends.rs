@@ -54,6 +54,8 @@ struct FetchedEnd {
     offset: Offset,
     last_epoch: Epoch,
     broker_epoch: i64,
+    /// The follower is comparing its last batches, so its log may end later.
+    is_probe: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -164,15 +166,24 @@ impl PeerEnds {
         broker_epoch: i64,
     ) {
         let (broker, row) = (fetch.follower, fetch.row);
-        // A Fetch without a high watermark probes an earlier offset.
-        let names_log_end = row.high_watermark >= 0
-            && (partition.leading())
-                .is_some_and(|(leader, _)| leader.epoch == row.current_leader_epoch);
-        let Some(peer) = self.0.get_mut(&broker).filter(|_| names_log_end) else {
+        let led =
+            (partition.leading()).filter(|(leader, _)| leader.epoch == row.current_leader_epoch);
+        let Some(((_, log), peer)) = led.zip(self.0.get_mut(&broker)) else {
             return;
         };
+        // A probe shows what the follower has had at least, and must count:
+        //
+        // 1. Broker 3 has fsynced offsets 0 to 31, remembers the high watermark 31, and loses power.
+        // 2. The leader compacts offset 31.
+        // 3. Broker 3 probes from offset 32, finds its last batch different, truncates it, and then fetches from offset 31.
+        let is_probe = row.high_watermark < 0;
+        let shared = log.epochs.end_of(row.last_fetched_epoch, log.end());
         let fetched = FetchedEnd {
-            offset: row.fetch_offset,
+            is_probe,
+            offset: match shared.filter(|_| is_probe) {
+                Some((_, end)) => row.fetch_offset.min(end),
+                None => row.fetch_offset,
+            },
             last_epoch: row.last_fetched_epoch,
             broker_epoch,
         };
@@ -180,7 +191,11 @@ impl PeerEnds {
             peer.compare(turn, partition, broker, fetched);
         } else if Some(broker_epoch) > turn.image.broker_epoch(broker) {
             // A new process can catch up before this broker learns of its registration.
-            peer.early_fetches.entry(partition.id).or_insert(fetched);
+            let first = peer.early_fetches.entry(partition.id).or_insert(fetched);
+            if first.is_probe {
+                let offset = first.offset.max(fetched.offset);
+                *first = FetchedEnd { offset, ..fetched };
+            }
         }
     }
 
@@ -214,9 +229,11 @@ impl Peer {
         broker: BrokerId,
         fetched: FetchedEnd,
     ) {
-        let Some(end) = self.directory.ends.remove(&partition.id) else {
+        let end = self.directory.ends.get(&partition.id).copied();
+        let Some(end) = end.filter(|end| !fetched.is_probe || fetched.offset >= end.offset) else {
             return;
         };
+        self.directory.ends.remove(&partition.id);
         // An empty log may have been quarantined as corrupt.
         let went_back = fetched.offset < end.offset
             && fetched.last_epoch >= 0

@@ -88,6 +88,17 @@ fn a_directory_of_another_history_is_an_old_copy_if_the_broker_has_run_since() {
 
 /// [`OTHER`] fetches from the end of its log, with this broker epoch.
 fn fetch(alone: &mut Alone, number: i32, end: Offset, replica_epoch: i64) {
+    fetch_with(alone, number, end, replica_epoch, 0);
+}
+
+/// A probe has the high watermark -1.
+fn fetch_with(
+    alone: &mut Alone,
+    number: i32,
+    end: Offset,
+    replica_epoch: i64,
+    high_watermark: Offset,
+) {
     let leader_epoch = image(alone, number).leader_epoch;
     let partition = FetchPartition {
         partition: number,
@@ -95,7 +106,7 @@ fn fetch(alone: &mut Alone, number: i32, end: Offset, replica_epoch: i64) {
         last_fetched_epoch: if end > 0 { leader_epoch } else { -1 },
         fetch_offset: end,
         flushed_end: end,
-        high_watermark: 0,
+        high_watermark,
         ..FetchPartition::default()
     };
     let request = FetchRequest {
@@ -116,6 +127,41 @@ fn fetch(alone: &mut Alone, number: i32, end: Offset, replica_epoch: i64) {
 
 fn is_reported(alone: &Alone) -> bool {
     (alone.notices.iter()).any(|it| matches!(it, Notice::BrokerRolledBack { .. }))
+}
+
+#[test]
+fn a_follower_that_truncates_a_batch_after_probing_it_has_not_gone_back() {
+    for (probed_end, is_early) in [(2, false), (2, true), (1, false), (1, true)] {
+        let (mut alone, ..) = controller();
+        let (_, number) = led_here(&mut alone);
+        alone.create_topic("single", 2, 1);
+        alone.makeshift = true;
+        let epoch = alone.node.image().broker_epoch(OTHER).unwrap();
+        fetch(&mut alone, number, 0, epoch);
+        for _ in 0..2 {
+            let produce =
+                crate::alone::produce_of(NewRecord::default(), 1, 1000, &[("both", number)]);
+            alone.ask(9, produce);
+        }
+        fetch(&mut alone, number, 2, epoch);
+        alone.fire(TimerId::BrokerSession(OTHER));
+
+        let epoch = alone.node.image().index.0 as i64 + 1;
+        let register = |alone: &mut Alone| {
+            alone.register_as(OTHER, |request| {
+                (request.incarnation_id, request.log_dirs) = (Uuid([9; 16]), vec![FIRST]);
+            })
+        };
+        if !is_early {
+            assert_eq!(register(&mut alone), 0);
+        }
+        fetch_with(&mut alone, number, probed_end, epoch, -1);
+        fetch(&mut alone, number, 1, epoch);
+        if is_early {
+            assert_eq!(register(&mut alone), 0);
+        }
+        assert_eq!(is_reported(&alone), probed_end < 2, "early: {is_early}");
+    }
 }
 
 #[test]
