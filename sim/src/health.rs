@@ -3,12 +3,17 @@
 //! | Property | What must hold at the end of a seed without a disaster |
 //! | --- | --- |
 //! | `healthy` | The check is complete and passes. While nodes stay dead, it names only those and their consequences. |
+//!
+//! A node that has lost fsynced bytes is rightly reported, even if other replicas had them. The operator accepts that, as the manual says.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use highwater_client::Config;
 use highwater_client::health::{self, Found, Health, Problem};
-use highwater_core::finding::Kind;
+use highwater_client::{Config, Whom};
+use highwater_core::finding::{Cause, Kind};
+use highwater_core::health::ROLLED_BACK;
+use highwater_core::wire::live::DiscardFindingsRequest;
 use highwater_io_sim::task;
 use madsim::runtime::NodeHandle;
 
@@ -52,10 +57,31 @@ impl Checker {
         });
         result.await.expect("this machine is never killed")
     }
+
+    /// Asks for a report of a loss to end. The next check shows whether it has.
+    async fn accept(&self, loss: &Found) {
+        let (mut client, broker) = (
+            self.config.client().expect("the addresses are valid"),
+            loss.broker.expect("a broker stores it"),
+        );
+        let request = DiscardFindingsRequest {
+            names: vec![format!("{}{ROLLED_BACK}", loss.subject).into()],
+        };
+        let sent = self
+            .machine
+            .spawn(async move { client.once(Whom::Broker(broker), &request).await });
+        _ = sent.await;
+    }
 }
 
-/// Checks that a cluster which has healed raises no alarm. `live` lacks the nodes that stay dead.
-pub(crate) async fn check_passes(world: &World, plan: &Plan, live: &[&Machine]) {
+/// Checks that a cluster which has healed raises no false alarm. `live` lacks the nodes that stay dead, and the nodes in `set_back` have
+/// lost fsynced bytes.
+pub(crate) async fn check_passes(
+    world: &World,
+    plan: &Plan,
+    live: &[&Machine],
+    set_back: &BTreeSet<i32>,
+) {
     let checker = Checker::new(world, plan, live);
     let is_dead = |id| live.iter().all(|node| node.broker != id);
     let is_expected = |found: &Found| match found.kind {
@@ -64,8 +90,25 @@ pub(crate) async fn check_passes(world: &World, plan: &Plan, live: &[&Machine]) 
         Kind::GroupBeyondEnd => commits_counters(&found.subject),
         kind => Problem::of(kind).is_warning(),
     };
+    let is_true_loss = |found: &&Found| {
+        let node =
+            (found.subject.strip_prefix("broker.")).map_or(found.broker, |id| id.parse().ok());
+        // The files do not tell a gap that a power loss has left from one that a restore has: see `node/src/storage/rollback.rs`.
+        let has_lost_power = |id| {
+            live.iter()
+                .any(|it| it.broker == id && it.disk_counts().unsynced_bytes_lost > 0)
+        };
+        found.kind == Kind::RolledBack
+            && node.is_some_and(|id| {
+                set_back.contains(&id)
+                    || found.cause == Some(Cause::SegmentGap) && has_lost_power(id)
+            })
+    };
     let passed = rest::comes_about(async || {
         let health = checker.check().await?;
+        for loss in health.findings.iter().filter(is_true_loss) {
+            checker.accept(loss).await;
+        }
         let mut causes = health.diagnoses.iter().flat_map(|it| &it.findings);
         if let Some(found) = causes.find(|it| !is_expected(it)) {
             let problem = Problem::of(found.kind).name;

@@ -75,6 +75,8 @@ pub(crate) struct Nemesis<'a> {
     amid: Arc<()>,
     /// The nodes for which a voter change has an unknown outcome.
     uncertain_voters: RefCell<BTreeSet<i32>>,
+    /// The nodes that have lost fsynced bytes, to corruption or to an old copy of their disk.
+    pub(crate) set_back: RefCell<BTreeSet<i32>>,
     /// Keeps an aimed fault apart from one that destroys data.
     exclusive: tokio::sync::Mutex<()>,
     /// The thread's CPU time when the fault phase began, and when it ended.
@@ -97,6 +99,7 @@ impl<'a> Nemesis<'a> {
             lasting: RefCell::default(),
             amid: Arc::default(),
             uncertain_voters: RefCell::default(),
+            set_back: RefCell::default(),
             exclusive: Default::default(),
             cpu_times: Cell::default(),
         }

@@ -150,7 +150,7 @@ async fn story(
             compared_bytes = check_final_state(world, &live, plan).await;
         }
         if world.violation().is_none() {
-            health::check_passes(world, plan, &live).await;
+            health::check_passes(world, plan, &live, &nemesis.set_back.take()).await;
         }
     };
     let is_unfinished = tokio::select! {

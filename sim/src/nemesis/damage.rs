@@ -69,6 +69,7 @@ impl Nemesis<'_> {
             node.id()
         ));
         self.deeds.borrow_mut().damages += 1;
+        self.set_back.borrow_mut().insert(node.broker);
         self.cluster.nodes.iter().for_each(|node| self.crash(node));
         clock::sleep(LAST_WORDS).await;
         for (path, len) in last_segments(node.id()) {
@@ -103,6 +104,7 @@ impl Nemesis<'_> {
         self.world
             .note(format_args!("node {}: {damage:?}", node.id()));
         self.deeds.borrow_mut().damages += 1;
+        self.set_back.borrow_mut().insert(node.broker);
         let unreplayed = damage.unreplayed_directories(node.id());
         damage.apply(node.id());
         let latent = damage.latent(node.id(), &unreplayed);

@@ -123,6 +123,7 @@ impl Nemesis<'_> {
         node.restart();
         clock::sleep(draw::ms(1..5_000)).await;
         if self.swap_disk(node, &backup).await.is_some() {
+            self.set_back.borrow_mut().insert(node.broker);
             events::cover(Kind::OldCopyRestored);
         }
     }
@@ -146,6 +147,7 @@ impl Nemesis<'_> {
         self.stop(node).await;
         clock::sleep(LAST_WORDS).await;
         self.deeds.borrow_mut().damages += 1;
+        self.set_back.borrow_mut().insert(node.broker);
         fault::restore_disk(node.id(), &snapshot);
         others.iter().for_each(|other| other.restart());
         // A broker that is fenced and stays down for another session timeout is not waited for.
