@@ -160,6 +160,8 @@ impl<'a> Index<'a> {
                         .and_then(down)
                 })
             }
+            // Its log has epochs that the old metadata lacks.
+            Kind::FailedReplica => self.any(&[Kind::WentBack]),
             Kind::FailingStore => self.about(subject, &[Kind::WrongStore]),
             Kind::UnreadableObject => {
                 let (partition, broker) = (subject.split(':').next()?, found.broker?.to_string());
@@ -215,14 +217,14 @@ mod tests {
         assert_eq!(
             outline(&findings),
             [
-                &dead[..],
-                &["hanging transactions"],
+                &["hanging transactions"][..],
+                &dead,
                 &["under-replicated partitions"],
                 &["quarantined copies"]
             ]
         );
         assert_eq!(
-            diagnose(&findings)[0].commands().len(),
+            diagnose(&findings)[1].commands().len(),
             1,
             "an unclean election is not suggested"
         );

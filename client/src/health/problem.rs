@@ -15,10 +15,11 @@ const FAILURES: [(&str, &[Kind]); 23] = [
     ("lost objects", &[Kind::LostObject]),
     ("unrecovered objects", &[Kind::UnrecoveredObjects]),
     ("groups beyond the log end", &[Kind::GroupBeyondEnd]),
+    // A producer cannot be fenced while its transaction hangs.
+    ("hanging transactions", &[Kind::HangingTransaction]),
     ("rolled-back producers", &[Kind::RolledBackProducer]),
     ("no active controller", &[Kind::NoController]),
     ("offline partitions", &[Kind::OfflinePartition]),
-    ("hanging transactions", &[Kind::HangingTransaction]),
     ("the wrong object store", &[Kind::WrongStore]),
     ("a failing object store", &[Kind::FailingStore]),
     ("unreadable objects", &[Kind::UnreadableObject]),

@@ -36,8 +36,8 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
         Kind::LostReplica => vec![format!("{elect}    # accepts the loss, unless you can put the old disk back")],
         Kind::LostObject => vec![format!("highwater consume {topic} --partition {partition}    # shows where the records end; put the object back, or skip it")],
         Kind::UnrecoveredObjects => vec![
-            format!("highwater topics restore TOPIC --server-config FILE --from {label} --as NEW --config retention.ms=-1"),
-            "highwater configs unset broker all remote.log.predecessors".into(),
+            format!("highwater topics restore TOPIC --server-config FILE --from {} --as NEW --config retention.ms=-1", quoted(topic_directory(subject))),
+            "highwater configs unset broker all remote.log.predecessors    # once that has succeeded for each topic that you need".into(),
         ],
         Kind::GroupBeyondEnd => {
             let (to, condition) = match found.cause {
@@ -56,7 +56,7 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
         Kind::ForeignNode => vec![format!("cat DATA/__cluster_metadata-0/cluster.id    # compare node {node} with the others, and check its log.dirs")],
         Kind::OfflinePartition => vec![format!("{elect} --dry-run    # only if no ISR member can return; shows what would be lost")],
         Kind::UnderReplicated => vec!["highwater topics describe --under-replicated    # shows which brokers have yet to catch up".into()],
-        Kind::FailedReplica => vec![format!("dmesg    # on node {node}; read its log, fix the cause, and restart it")],
+        Kind::FailedReplica => vec![format!("dmesg    # on node {node}; the event in its log says whether a restart helps")],
         Kind::CorruptReplica => vec![format!("highwater log dump DATA/{subject}    # on node {node}; names what is corrupt")],
         Kind::WrongStore | Kind::FailingStore | Kind::UnreadableObject => {
             vec![format!("highwater configs show broker {node} --all    # check remote.log.storage.url, and read the node's log")]
@@ -65,6 +65,12 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
         Kind::OtherHistory => vec!["highwater cluster health -o json    # lists the keys to delete once that cluster is gone for good".into()],
         Kind::DifferingDefault => vec!["highwater configs show broker ID --all".into()],
     }
+}
+
+/// Takes a partition's directory in the object store, `CLUSTER/TOPIC.ID/PARTITION/`.
+fn topic_directory(directory: &str) -> &str {
+    let end = directory.match_indices('/').nth(1);
+    end.map_or(directory, |(at, _)| &directory[..=at])
 }
 
 /// Returns `text` as one word of a shell.
@@ -94,6 +100,8 @@ mod tests {
         assert!(commands(&found)[0].starts_with(
             r"highwater groups reset --topic my-topic:3 --to start -- '-a:b'\''; rm $x'  "
         ));
+        let found = Found::new(Kind::UnrecoveredObjects, "c/t.id.2/0/");
+        assert!(commands(&found)[0].contains(" --from c/t.id.2/ "));
         let found = Found::new(Kind::HangingTransaction, "my-topic-3:70");
         assert_eq!(
             commands(&found),
