@@ -12,7 +12,6 @@ use std::time::Duration;
 use highwater_client::health::{self, Found, Health, Problem};
 use highwater_client::{Config, Whom};
 use highwater_core::finding::{Cause, Kind};
-use highwater_core::health::ROLLED_BACK;
 use highwater_core::wire::live::DiscardFindingsRequest;
 use highwater_io_sim::task;
 use madsim::runtime::NodeHandle;
@@ -58,15 +57,15 @@ impl Checker {
         result.await.expect("this machine is never killed")
     }
 
-    /// Asks for a report of a loss to end. The next check shows whether it has.
+    /// Has a report of a loss ended, or a copy deleted. The next check shows the result.
     async fn accept(&self, loss: &Found) {
         let (mut client, broker) = (
             self.config.client().expect("the addresses are valid"),
             loss.broker.expect("a broker stores it"),
         );
-        let request = DiscardFindingsRequest {
-            names: vec![format!("{}{ROLLED_BACK}", loss.subject).into()],
-        };
+        let label = loss.label();
+        let names = Vec::from_iter(label.rsplit_once('@').map(|(name, _)| name.into()));
+        let request = DiscardFindingsRequest { names };
         let sent = self
             .machine
             .spawn(async move { client.once(Whom::Broker(broker), &request).await });
@@ -83,26 +82,33 @@ pub(crate) async fn check_passes(
     set_back: &BTreeSet<i32>,
 ) {
     let checker = Checker::new(world, plan, live);
-    let is_dead = |id| live.iter().all(|node| node.broker != id);
+    let disk = |id| (live.iter().find(|it| it.broker == id)).map(|it| it.disk_counts());
     let is_expected = |found: &Found| match found.kind {
-        Kind::DeadBroker | Kind::SilentVoter => found.node().is_some_and(is_dead),
+        Kind::DeadBroker | Kind::SilentVoter => found.node().is_some_and(|id| disk(id).is_none()),
+        // A broker repairs a corrupt or unreadable segment only if enough other replicas remain, and must report the rest.
+        Kind::CorruptReplica => found.broker.is_some_and(|id| {
+            set_back.contains(&id) || disk(id).is_some_and(|it| it.failed_accesses > 0)
+        }),
         // The check is right about these groups.
         Kind::GroupBeyondEnd => commits_counters(&found.subject),
         kind => Problem::of(kind).is_warning(),
     };
     let is_true_loss = |found: &&Found| {
-        let node =
-            (found.subject.strip_prefix("broker.")).map_or(found.broker, |id| id.parse().ok());
-        // The files do not tell a gap that a power loss has left from one that a restore has: see `node/src/storage/rollback.rs`.
-        let has_lost_power = |id| {
-            live.iter()
-                .any(|it| it.broker == id && it.disk_counts().unsynced_bytes_lost > 0)
-        };
-        found.kind == Kind::RolledBack
-            && node.is_some_and(|id| {
-                set_back.contains(&id)
-                    || found.cause == Some(Cause::SegmentGap) && has_lost_power(id)
-            })
+        let subject = found.subject.strip_prefix("broker.");
+        let node = subject.map_or(found.broker, |id| id.parse().ok());
+        let is_set_back = node.is_some_and(|id| set_back.contains(&id));
+        match (found.kind, found.cause) {
+            // The files do not tell a gap that a power loss has left from one that a restore has: see `node/src/storage/rollback.rs`.
+            (Kind::RolledBack, Some(Cause::SegmentGap)) => {
+                is_set_back
+                    || node
+                        .and_then(disk)
+                        .is_some_and(|it| it.unsynced_bytes_lost > 0)
+            }
+            // No checksum covers a leader epoch, so a copy with a corrupt one looks like that of another history.
+            (Kind::RolledBack, _) | (Kind::UnrecoveredCopy, Some(Cause::Corrupt)) => is_set_back,
+            _ => false,
+        }
     };
     let passed = rest::comes_about(async || {
         let health = checker.check().await?;
