@@ -178,8 +178,8 @@ fn show(
     upgrade: Option<&Upgrade>,
 ) -> Result<(), Failure> {
     let (voters, observers) = (
-        quorum::rows("voter", &progress(&quorum, &quorum.voters)),
-        quorum::rows("observer", &progress(&quorum, &quorum.observers)),
+        quorum::rows("voter", &progress(quorum, &quorum.voters)),
+        quorum::rows("observer", &progress(quorum, &quorum.observers)),
     );
     if out.is_json() {
         return out.json(&json!({

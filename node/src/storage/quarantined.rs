@@ -67,7 +67,7 @@ pub(super) async fn read(data: &Path, name: &str) -> QuarantinedCopy {
         name: name.into(),
         // A broker that starts quarantines a stray directory without the core, which names the other causes.
         cause: (read_cause(&directory).await)
-            .or(name.ends_with(STRAY).then_some(Cause::NotInMetadata)),
+            .or_else(|| name.ends_with(STRAY).then_some(Cause::NotInMetadata)),
         bytes: size(&directory).await,
         is_unrecovered: log.is_err() && !name.ends_with(DAMAGED),
         log: log.unwrap_or_default(),

@@ -57,8 +57,8 @@ impl Partition {
         (evidence
             .has_other_records
             .then_some(Cause::DiffersFromObjects))
-        .or(evidence.has_lost_object.then_some(Cause::LostObject))
-        .or(rollback.filter(|_| has_old_values))
+        .or_else(|| evidence.has_lost_object.then_some(Cause::LostObject))
+        .or_else(|| rollback.filter(|_| has_old_values))
     }
 
     /// Returns true for an elected leader whose log lacks records of the cluster that this one was recovered from, and restarts after them.

@@ -65,7 +65,8 @@ impl Replicas {
         let partition = self.table.partition(id);
         let folder = partition.folder();
         let is_interrupted = self.continuity.remove((topic_id, number));
-        let kept_for = (partition.cause_to_keep_moved(turn, is_interrupted)).or(removal.cause());
+        let kept_for =
+            (partition.cause_to_keep_moved(turn, is_interrupted)).or_else(|| removal.cause());
         if self.table.logs_of(topic_id).all(|other| other == id) {
             report_demands(
                 turn,

@@ -53,8 +53,8 @@ impl Opener {
     pub(in crate::storage) fn discard(&self, name: String) {
         let report = name.strip_suffix(ROLLED_BACK);
         let is_report = report.is_some();
-        let log =
-            (report.or(name.strip_suffix(DAMAGED))).or_else(|| Some(name.rsplit_once('.')?.0));
+        let log = (report.or_else(|| name.strip_suffix(DAMAGED)))
+            .or_else(|| Some(name.rsplit_once('.')?.0));
         let log = log.unwrap_or(&name).to_owned();
         self.change_findings(&log.clone(), async move |data| {
             let path = data.join(&name);
