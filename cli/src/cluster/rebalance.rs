@@ -64,6 +64,8 @@ pub(crate) async fn run(
     goal: Goal<'_>,
     options: &Options,
 ) -> Result<(), Failure> {
+    // The plan asks every broker that counts as running for its sizes.
+    brokers::await_stopped(client, |_| true).await?;
     let topics = topics::every(client).await?;
     if let running @ 1.. = list(client, &topics).await?.len() {
         return Err(Failure::Said(format!(
