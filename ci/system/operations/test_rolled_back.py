@@ -30,6 +30,12 @@ def health(node):
     return reports[-1]
 
 
+def stale_epochs(node):
+    """Returns the groups of which the check warns, because nothing but their committed epoch suggests a loss."""
+    findings = [finding for diagnosis in health(node)["diagnoses"] for finding in diagnosis["findings"]]
+    return [finding["subject"] for finding in findings if finding["kind"] == "stale_group_epoch"]
+
+
 def replace(directory, backup):
     shutil.rmtree(directory)
     backup.rename(directory)
@@ -142,9 +148,9 @@ def test_a_committed_leader_epoch_shows_a_rollback_after_the_log_has_grown_back(
     node.stop()
     replace(node.data / "t-0", tmp_path / "backup")
     produce(node.start(), "t", ["new", "more"])
-    assert "g:t-0" in health(node)["groups_beyond_log_end"]
+    assert stale_epochs(node) == ["g:t-0"] and health(node)["healthy"]
     run(node, "groups", "reset", "g", "-t", "t", "--to", "1").check_returncode()
-    assert "g:t-0" not in health(node)["groups_beyond_log_end"]
+    assert not stale_epochs(node)
     client = Consumer({"bootstrap.servers": node.address, "group.id": "g"})
     commit(client, [TopicPartition("t", 0, 1, leader_epoch=100)])
     client.close()
@@ -186,7 +192,7 @@ def test_a_committed_leader_epoch_is_compared_with_the_uploaded_record(nodes, tm
         client = Consumer({"bootstrap.servers": node.address, "group.id": group})
         commit(client, [TopicPartition("t", 0, offset, leader_epoch=epoch)])
         client.close()
-    assert health(node)["groups_beyond_log_end"] == ["wrong:t-0"]
+    assert stale_epochs(node) == ["wrong:t-0"]
 
 
 @pytest.mark.parametrize("count", [1, 3])
