@@ -106,7 +106,8 @@ pub(crate) async fn check_passes(
                         .is_some_and(|it| it.unsynced_bytes_lost > 0)
             }
             // No checksum covers a leader epoch, so a copy with a corrupt one looks like that of another history.
-            (Kind::RolledBack, _) | (Kind::UnrecoveredCopy, Some(Cause::Corrupt)) => is_set_back,
+            (Kind::RolledBack, _)
+            | (Kind::UnrecoveredCopy, Some(Cause::Corrupt | Cause::UnknownEpoch)) => is_set_back,
             _ => false,
         }
     };
