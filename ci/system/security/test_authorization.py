@@ -38,6 +38,7 @@ ROWS = [
     *security.acls(),
     *security.quotas(),
     *security.credentials(),
+    *security.delegation_tokens(),
     *streams.rows(),
 ]
 TOPICS = ["topic", "secret", "other", "public", "barrier", "old", "old-2", "old-3", "old-4"]

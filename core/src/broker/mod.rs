@@ -244,6 +244,22 @@ impl Broker {
                 id,
                 handlers::describe_user_scram_credentials(turn, &request),
             ),
+            Body::CreateDelegationToken(request) => turn.reply(
+                id,
+                handlers::delegation_tokens::create(&asked.client.identity, version, request),
+            ),
+            Body::RenewDelegationToken(_) => turn.reply(
+                id,
+                handlers::delegation_tokens::renew(&asked.client.identity),
+            ),
+            Body::ExpireDelegationToken(_) => turn.reply(
+                id,
+                handlers::delegation_tokens::expire(&asked.client.identity),
+            ),
+            Body::DescribeDelegationToken(_) => turn.reply(
+                id,
+                handlers::delegation_tokens::describe(&asked.client.identity),
+            ),
             Body::ShareGroupHeartbeat(request) => {
                 handlers::share_group_heartbeat(turn, replicas, coordinators, asked, &request)
             }

@@ -8,6 +8,7 @@ mod authorize;
 mod cluster;
 mod configs;
 mod consumer_groups;
+pub(crate) mod delegation_tokens;
 mod describe_transactions;
 mod epochs;
 mod fetch;

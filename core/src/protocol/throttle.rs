@@ -29,4 +29,5 @@ throttled! {
     UpdateFeatures AlterRemoteLogs
     AlterShareGroupOffsets DeleteShareGroupOffsets DescribeShareGroupOffsets ShareAcknowledge ShareFetch ShareGroupDescribe
     ShareGroupHeartbeat ShareState ListShareRecords MirrorAppend DescribeFindings DiscardFindings
+    CreateDelegationToken RenewDelegationToken ExpireDelegationToken DescribeDelegationToken
 }

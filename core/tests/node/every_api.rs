@@ -55,6 +55,7 @@ fn who_asks_for_nothing_is_answered() {
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
         StreamsGroupDescribeRequest StreamsGroupHeartbeatRequest ListShareRecordsRequest MirrorAppendRequest
         DescribeFindingsRequest DiscardFindingsRequest
+        CreateDelegationTokenRequest RenewDelegationTokenRequest ExpireDelegationTokenRequest DescribeDelegationTokenRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();
     assert_eq!(asked, announced);

@@ -154,3 +154,8 @@ def credentials() -> Iterator[Row]:
         yield Row(f"AlterUserScramCredentials {label}", body)
     for names in [], ["u", "unknown"], ["u", "u", "v"], [""]:
         yield Row(f"DescribeUserScramCredentials {names}", {"users": [{"name": name} for name in names]})
+
+
+def delegation_tokens() -> Iterator[Row]:
+    for verb in "Create", "Renew", "Expire", "Describe":
+        yield Row(f"{verb}DelegationToken", {}, needs="")

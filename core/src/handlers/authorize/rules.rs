@@ -70,6 +70,10 @@ rules! {
         DescribeUserScramCredentials: admin::describe_user_scram_credentials;
         SaslHandshake: open;
         SaslAuthenticate: open;
+        CreateDelegationToken: open;
+        RenewDelegationToken: open;
+        ExpireDelegationToken: open;
+        DescribeDelegationToken: open;
         ShareGroupHeartbeat: share::heartbeat;
         ShareGroupDescribe: share::describe;
         ShareFetch: share::fetch;
