@@ -3,7 +3,7 @@
 # See docs/deployment.md#the-image.
 
 FROM rust:1.95-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends busybox
+RUN apt-get update && apt-get install -y --no-install-recommends busybox netcat-openbsd
 WORKDIR /src
 COPY . .
 RUN cargo build --locked --release --bin highwater && deploy/image-files target/release/highwater /image

@@ -8,7 +8,9 @@ mod console;
 mod consume;
 mod dump;
 mod groups;
+mod image;
 mod internal;
+mod kafka_tools;
 mod mirror;
 mod ops;
 mod out;
@@ -164,10 +166,12 @@ impl Node {
 }
 
 fn main() -> ExitCode {
-    let done = match Node::asked_for(std::env::args_os()) {
-        Some(node) => start::start(node),
-        None => run(parse(std::env::args_os().collect())),
-    };
+    let words = Vec::from_iter(std::env::args_os());
+    let done =
+        kafka_tools::run(&words).unwrap_or_else(|| match Node::asked_for(words.iter().cloned()) {
+            Some(node) => start::start(node),
+            None => exec_other_program(&words).and_then(|()| run(parse(words))),
+        });
     match done {
         Ok(()) | Err(Failure::Closed) => ExitCode::SUCCESS,
         Err(Failure::Told) => ExitCode::FAILURE,
@@ -177,6 +181,22 @@ fn main() -> ExitCode {
             let _ = writeln!(std::io::stderr(), "highwater: {why}");
             ExitCode::FAILURE
         }
+    }
+}
+
+/// In the image, whose entry point is this binary, runs a command such as `sh -c ...`. Our own commands, such as `test`, take precedence.
+fn exec_other_program(words: &[OsString]) -> Result<(), Failure> {
+    match words.get(1).and_then(|word| word.to_str()) {
+        Some(word)
+            if !word.starts_with('-')
+                && image::is_inside()
+                && Cli::command().find_subcommand(word).is_none() =>
+        {
+            image::exec(word, &words[2..]).map_err(|error| {
+                Failure::Said(format!("cannot run {}: {error}", out::escape(word)))
+            })
+        }
+        _ => Ok(()),
     }
 }
 
@@ -221,10 +241,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Some(Command::Transactions(command)) => reach::run(transactions::transactions(command)),
         Some(Command::Version { output }) => version(output),
     };
-    done.map_err(|failure| match failure {
-        Failure::Said(why) => Failure::Said(out::escape(&why).into_owned()),
-        other => other,
-    })
+    done.map_err(Failure::escaped)
 }
 
 fn version(format: Format) -> Result<(), Failure> {

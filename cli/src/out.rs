@@ -32,6 +32,16 @@ pub(crate) enum Failure {
     Closed,
 }
 
+impl Failure {
+    /// Escapes the control characters in the message, which may quote a broker or the user.
+    pub(crate) fn escaped(self) -> Self {
+        match self {
+            Self::Said(why) => Self::Said(escape(&why).into_owned()),
+            other => other,
+        }
+    }
+}
+
 impl From<highwater_client::Error> for Failure {
     fn from(error: highwater_client::Error) -> Self {
         Self::Said(error.to_string())

@@ -1,6 +1,7 @@
 //! `highwater start`: a node in this process.
 
 mod log;
+mod permissions;
 pub(crate) mod settings;
 
 use std::io::Write;
@@ -11,6 +12,7 @@ use highwater_core::FlushPolicy;
 use highwater_io_real::task;
 
 use crate::console::{Console, Embedded};
+use crate::image;
 use crate::out::Failure;
 use crate::reach::BOOTSTRAP;
 use log::{Log, LogFormat};
@@ -112,7 +114,8 @@ fn run(start: Start) -> Result<(), String> {
     };
     let listener = settings.listeners.first();
     let advertised = listener.and_then(|listener| settings.advertised(listener, 0).ok());
-    let ready = move |addresses: &str| {
+    let node_id = settings.config.broker.0;
+    let ready = |addresses: &str| {
         welcome(&data, flush);
         if let Some(console) = console {
             serve_console(console, &first_listener(addresses, advertised));
@@ -121,9 +124,12 @@ fn run(start: Start) -> Result<(), String> {
             hint(addresses);
         }
         ready(addresses);
+        if image::is_inside() {
+            image::announce_start(node_id);
+        }
     };
     let ended = highwater_io_real::process::run(highwater::run(settings, ready));
-    ended.map_err(|error| error.to_string())
+    ended.map_err(|error| permissions::explain(&error, &data))
 }
 
 /// Returns the address at which clients reach the first listener. Its certificate has the advertised host, and not the bound one.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use highwater::{Properties, Settings, SettingsError};
 
+use crate::image;
 use crate::reach::BOOTSTRAP;
 
 const DATA: &str = "highwater-data";
@@ -73,7 +74,15 @@ impl Sources {
         }
         let mut properties = self.merge()?;
         resolve_connection_limits(&mut properties)?;
-        let (settings, warnings) = properties.into_settings(&host_name())?;
+        let advertised = image::check_advertised(&properties);
+        let (settings, mut warnings) = properties.into_settings(&host_name())?;
+        if image::is_inside() {
+            warnings.extend(
+                advertised
+                    .into_iter()
+                    .chain(image::check_data_directory(&settings.data)),
+            );
+        }
         for warning in warnings {
             tracing::warn!(event = "config_warning", "{warning}");
         }
@@ -84,10 +93,18 @@ impl Sources {
     fn merge(&self) -> Result<Properties, SettingsError> {
         let mut properties = Properties::default();
         if let Some(file) = &self.config {
-            let name = file.display().to_string();
-            let bytes =
-                std::fs::read(file).map_err(|error| SettingsError(format!("{name}: {error}")))?;
-            properties.read_file(&name, &bytes)?;
+            read_file(&mut properties, file)?;
+        }
+        let has_image_defaults = self
+            .config
+            .as_ref()
+            .is_some_and(|file| image::has_defaults(file, &properties));
+        if has_image_defaults {
+            // The volumes decide, unless a later source names a directory.
+            properties.set("log.dirs", "", "the image");
+            for file in image::mounted_files() {
+                read_file(&mut properties, file)?;
+            }
         }
         if self.environment {
             properties.read_environment(std::env::vars_os())?;
@@ -113,6 +130,9 @@ impl Sources {
                 .to_str()
                 .ok_or_else(|| SettingsError("--data: the path is not valid UTF-8".to_owned()))?;
             properties.set("log.dirs", data, "--data");
+        }
+        if has_image_defaults {
+            image::complete(&mut properties)?;
         }
         if self.environment {
             properties.derive_listeners();
@@ -146,6 +166,12 @@ impl Sources {
             }
         }
     }
+}
+
+fn read_file(properties: &mut Properties, file: &Path) -> Result<(), SettingsError> {
+    let name = file.display().to_string();
+    let bytes = std::fs::read(file).map_err(|error| SettingsError(format!("{name}: {error}")))?;
+    properties.read_file(&name, &bytes)
 }
 
 /// Replaces host names in `max.connections.per.ip.overrides` by their addresses. Kafka also resolves them once, at the start.

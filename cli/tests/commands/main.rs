@@ -5,6 +5,7 @@ mod backup;
 mod console;
 mod findings;
 mod groups;
+mod kafka_tools;
 mod long_running;
 mod mirror;
 mod node;

@@ -51,12 +51,31 @@ pub(crate) async fn check_free(data: &Path) -> io::Result<()> {
 }
 
 async fn lock(data: &Path) -> io::Result<disk::Lock> {
-    disk::lock(&data.join(LOCK)).await?.ok_or_else(|| {
+    let lock = disk::lock(&data.join(LOCK)).await;
+    // Kafka's directory belongs to Kafka's user. A permission error would lead the operator to take it away from Kafka.
+    if lock
+        .as_ref()
+        .is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
+        && matches!(disk::exists(&data.join(KAFKAS_MARKER)).await, Ok(true))
+        && matches!(disk::exists(&data.join(MARKER)).await, Ok(false))
+    {
+        return Err(belongs_to_kafka(data));
+    }
+    lock?.ok_or_else(|| {
         let shown = data.display();
         let why =
             format!("data directory {shown} is in use by another node: stop that node, or choose another directory");
         io::Error::new(ErrorKind::InvalidData, why)
     })
+}
+
+fn belongs_to_kafka(data: &Path) -> io::Error {
+    let why = format!(
+        "{} is an Apache Kafka data directory (it has {KAFKAS_MARKER}), which Highwater cannot open: choose an empty directory or a new \
+         volume, and copy the topics with `highwater mirror` or MirrorMaker 2; see docs/moving-from-kafka.md",
+        data.display()
+    );
+    io::Error::new(ErrorKind::InvalidData, why)
 }
 
 /// Takes the data folder for this process.
@@ -95,9 +114,7 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
                 ));
             }
             if foreign.is_some() && disk::exists(&data.join(KAFKAS_MARKER)).await? {
-                return refused(format!(
-                    "{shown} is an Apache Kafka data directory (it has {KAFKAS_MARKER}), which Highwater cannot open: choose an empty directory, and copy the topics with MirrorMaker 2"
-                ));
+                return Err(belongs_to_kafka(data));
             }
             if let Some(foreign) = foreign {
                 return refused(format!(
