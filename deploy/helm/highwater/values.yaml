@@ -79,6 +79,25 @@ sasl:
   # The Secret's entry with the password.
   passwordKey: password
 
+external:
+  # Adds a listener for clients outside Kubernetes, and a Service for each broker. It needs TLS, SASL or allowPlaintext.
+  enabled: false
+  # Required: NodePort or LoadBalancer.
+  type: ""
+  # Required: the address that each broker advertises, such as "kafka-{ordinal}.example.com:{port}". {ordinal} is the pod's number,
+  # {port} the port of its Service, and {hostIP} the address of its Kubernetes node.
+  address: ""
+  # The port of every LoadBalancer.
+  port: 9094
+  # The NodePort of pod 0. Pod N gets this port plus N.
+  firstNodePort: 30094
+  # The Services' annotations, in which {ordinal} is replaced too.
+  annotations: {}
+  # The networks that may reach a LoadBalancer. An empty list allows all.
+  sourceRanges: []
+  # Lets everyone who reaches the Services read, write and delete all topics, without encryption.
+  allowPlaintext: false
+
 console:
   # Runs the web console in a pod of its own. It needs either sasl.secretName or noLogin.
   enabled: false
@@ -121,6 +140,8 @@ networkPolicy:
   metrics: []
   # The `from` list for the console. If it is empty, `clients` applies.
   console: []
+  # The `from` list for the external listener. An empty list allows all sources, also those that `clients` excludes.
+  external: []
 
 podMonitor:
   # Needs the Prometheus Operator.

@@ -11,6 +11,14 @@ else
     export KAFKA_LISTENERS="CLIENTS://:9092,CONTROLLER://:9093" KAFKA_ADVERTISED_LISTENERS="CLIENTS://$host:9092,CONTROLLER://$host:9093"
 fi
 
+if [ -n "${EXTERNAL_ADDRESS:-}" ]; then
+    ordinal=${POD_NAME##*-} port=$EXTERNAL_FIRST_PORT
+    if [ "$EXTERNAL_TYPE" = NodePort ]; then port=$((port + ordinal)); fi
+    if contains "$HOST_IP" :; then HOST_IP="[$HOST_IP]"; fi
+    address=$(echo "$EXTERNAL_ADDRESS" | sed "s/{ordinal}/$ordinal/g; s/{port}/$port/g; s/{hostIP}/$HOST_IP/g")
+    KAFKA_LISTENERS=$KAFKA_LISTENERS,EXTERNAL://:9094 KAFKA_ADVERTISED_LISTENERS=$KAFKA_ADVERTISED_LISTENERS,EXTERNAL://$address
+fi
+
 if [ -n "${RACK_LABEL:-}" ]; then
     if [ -z "${RACK:-}" ]; then
         echo "racks are enabled, but the pod has no label $RACK_LABEL; see docs/kubernetes.md#racks" >&2

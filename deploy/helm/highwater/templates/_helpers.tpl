@@ -135,7 +135,16 @@ ssl.truststore.location: /etc/highwater-tls/{{ .Values.tls.truststoreKey }}
 {{- $_ := set $settings "sasl.enabled.mechanisms" (prepend $mechanisms "SCRAM-SHA-512" | compact | uniq | join ",") -}}
 {{- $_ := set $settings "super.users" (list "User:highwater" (get $settings "super.users") | compact | join ";") -}}
 {{- end -}}
-{{- include "highwater.properties" (merge $settings $fixed) -}}
+{{- $settings = merge $settings $fixed -}}
+{{- if (.Values.external).enabled -}}
+{{- $_ := set $settings "listener.security.protocol.map" (printf "%s,EXTERNAL:%s" (get $fixed "listener.security.protocol.map") $protocol) -}}
+{{- /* The external listener must not be a way around the authentication of the client listener. */ -}}
+{{- range $key, $value := deepCopy $settings -}}
+{{- $copy := replace "listener.name.clients." "listener.name.external." $key -}}
+{{- if not (hasKey $settings $copy) }}{{ $_ := set $settings $copy $value }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- include "highwater.properties" $settings -}}
 {{- end }}
 
 {{/* The files in /etc/highwater. */}}

@@ -30,6 +30,11 @@ spec:
     - from: {{ toJson .Values.networkPolicy.clients }}
       ports:
         - port: 9092
+    {{- if (.Values.external).enabled }}
+    - from: {{ .Values.networkPolicy.external | default list | toJson }}
+      ports:
+        - port: 9094
+    {{- end }}
     - from: {{ toJson .Values.networkPolicy.metrics }}
       ports:
         - port: 9644

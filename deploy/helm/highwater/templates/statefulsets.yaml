@@ -3,6 +3,7 @@
 {{- range $component, $pool := $pools }}
 {{- $selector := set (include "highwater.selector" $ | fromYaml) "app.kubernetes.io/component" $component }}
 {{- $hasRacks := $.Values.racks.enabled }}
+{{- $isExternal := and ($.Values.external).enabled (eq $component "broker") }}
 {{- /* A node that is the only broker or the only controller can never stop safely. */}}
 {{- $waits := and (gt (int $.Values.safeStopSeconds) 0) (gt (int $pool.values.replicas) 1) }}
 ---
@@ -90,6 +91,19 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['{{ $.Values.racks.podLabel }}']
             {{- end }}
+            {{- if $isExternal }}
+            # Not a list of addresses, because adding a broker would then restart the others.
+            - name: EXTERNAL_ADDRESS
+              value: {{ $.Values.external.address | quote }}
+            - name: EXTERNAL_TYPE
+              value: {{ $.Values.external.type | quote }}
+            - name: EXTERNAL_FIRST_PORT
+              value: {{ include "highwater.externalPort" (list $ 0) | quote }}
+            - name: HOST_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.hostIP
+            {{- end }}
             {{- with ($.Values.sasl).secretName }}
             - name: HIGHWATER_NODE_PASSWORD
               valueFrom:
@@ -104,6 +118,10 @@ spec:
             {{- if eq $component "broker" }}
             - name: clients
               containerPort: 9092
+            {{- end }}
+            {{- if $isExternal }}
+            - name: external
+              containerPort: 9094
             {{- end }}
             - name: controller
               containerPort: 9093
