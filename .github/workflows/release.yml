@@ -40,7 +40,7 @@ jobs:
         if: runner.os == 'Linux'
         run: |
           sudo apt-get update -qq
-          sudo apt-get install -y -qq buildah umoci
+          sudo apt-get install -y -qq buildah umoci netcat-openbsd
           command -v busybox || sudo apt-get install -y -qq busybox
           # buildah needs a user namespace, which Ubuntu restricts by default.
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -51,8 +51,6 @@ jobs:
           # For a tag, the job `ledger` has made the check once for all platforms.
           ci/release --allow-stale
           mvn -B -f java "-Dhighwater.directory=$PWD/target/dist" install
-          jar=$(basename java/target/highwater-junit-*.jar .jar)
-          cp "java/target/$jar.jar" "target/dist/$jar-$(rustc --print host-tuple).jar"
       - name: Compare the tag with the version
         if: github.ref_type == 'tag'
         run: test "v$(target/dist/highwater --version | cut -d ' ' -f 2)" = "$GITHUB_REF_NAME"
@@ -95,14 +93,11 @@ jobs:
         run: |
           (cd packages && sha256sum --check ./*.sha256)
           helm package deploy/helm/highwater --destination packages
-      - name: Push one image for both architectures
+      - name: Combine the platforms, and push the image index
         run: |
-          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-          buildah manifest create highwater
-          for archive in packages/*.oci.tar; do
-            buildah manifest add highwater "oci-archive:$archive"
-          done
-          buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
-          buildah manifest push --all highwater "docker://ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          ci/tools/combine packages/highwater-*.tar.gz
+          version=${GITHUB_REF_NAME#v}
+          skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
+          skopeo copy --all "oci-archive:packages/highwater-$version.oci.tar" "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$version"
       - name: Draft the release
         run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." packages/*

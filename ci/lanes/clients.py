@@ -19,9 +19,9 @@ PATHS = sorted(path for path in SYSTEM.rglob("test_*.py") if path.parent.name no
 SIDE_BY_SIDE = ["-n", "4", "--dist", "loadfile"]
 
 
-def clients(arguments, name="clients"):
+def clients(arguments, name="clients", binary=None):
     # With every assertion, and no sum that may wrap: what bad input only bends in the build that ships, it breaks in this one.
-    binary = cargo.build("highwater")
+    binary = binary or cargo.build("highwater")
     named = any(not word.startswith("-") and (ROOT / word.split("::")[0]).exists() for word in arguments)
     where = [] if named else PATHS
     with tempfile.TemporaryDirectory(prefix="highwater-clients-") as folder:

@@ -99,15 +99,15 @@ def debian_program(name: str, package: str) -> pathlib.Path:
     return home / "usr" / "bin" / name
 
 
-def conda_program(name: str, package: str, version: str) -> pathlib.Path:
-    """Returns the path of a program from a conda-forge package."""
-    home = CACHE / "conda" / f"{package}-{version}"
+def conda_program(name: str, package: str, version: str, *others: str) -> pathlib.Path:
+    """Returns the path of a program from a conda-forge package. `others` are installed beside it."""
+    home = CACHE / "conda" / "-".join([package, version, *others])
     with locked():
         if not (home / "ready").exists():
             if not shutil.which("micromamba"):
                 raise Failed(f"install micromamba, which fetches {package}")
             shutil.rmtree(home, ignore_errors=True)
-            sh(["micromamba", "create", "-q", "-y", "-p", home, "-c", "conda-forge", f"{package}={version}"], quiet=True)
+            sh(["micromamba", "create", "-q", "-y", "-p", home, "-c", "conda-forge", f"{package}={version}", *others], quiet=True)
             (home / "ready").touch()
     return home / "bin" / name
 

@@ -70,6 +70,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "suites": suites,
     "release": lambda: [("release",), ("crash",), ("portable", "--macos")],
     "deploy": lambda: [("deploy",)],
+    "arm": lambda: [("arm",)],
     "growth": lambda: [("growth", "--untimed")],
     "elastic": lambda: [("elastic", "--untimed"), ("scale",), ("density", "--untimed")],
     "faults": lambda: [("faults", "--rounds", "5")],
