@@ -1,6 +1,8 @@
 """Runs the container image, the Helm chart and the Grafana dashboard: deploy [PART...] [--binary FILE [--image FILE]].
 
   image      the image's entry point, with runc
+  compose    Compose files in the style of Kafka's images, volumes and commands, with Podman
+  modules    Testcontainers' Kafka modules for Java, Python, Go and Node.js, with Podman
   manifests  the chart's objects, in a Kubernetes API server
   single, combined, separate
              containers from the chart's pods, with their probes, their hooks and a rolling restart
@@ -9,6 +11,7 @@
   upgrade    from the pods of the last release's chart
   sasl, sasl-tls
              logins, ACLs and the console
+  external   a client outside the pods' network, with TLS
   dashboard  the dashboard's queries, in Prometheus
 
 Without a part, all of them run. The lane needs root, and micromamba for all parts but `image`. Its servers listen only in
@@ -25,12 +28,14 @@ from collections.abc import Callable
 from support import cargo
 from support.cache import apt
 from support.run import ROOT, Failed, lane, say, sh
-from system.deployment import access, chart, clusters, dashboard, image, lifecycle, manifests
+from system.deployment import access, chart, clusters, compose, dashboard, external, image, lifecycle, manifests, podman, testcontainers
 from system.deployment.containers import Image, Machine, Network
 
 # Each part, and the functions that install its tools.
 PARTS: dict[str, tuple[Callable[[Machine, pathlib.Path], dict[str, int]], list[Callable[[], object]]]] = {
     "image": (image.check, []),
+    "compose": (compose.check, [podman.tools]),
+    "modules": (testcontainers.check, [podman.tools, testcontainers.tools]),
     "manifests": (manifests.check, [chart.tools, manifests.tools, manifests.promtool]),
     "single": (clusters.single, [chart.tools]),
     "combined": (clusters.combined, [chart.tools]),
@@ -40,6 +45,7 @@ PARTS: dict[str, tuple[Callable[[Machine, pathlib.Path], dict[str, int]], list[C
     "upgrade": (lifecycle.upgrade, [chart.tools]),
     "sasl": (access.sasl, [chart.tools]),
     "sasl-tls": (access.sasl_tls, [chart.tools]),
+    "external": (external.check, [chart.tools, lambda: apt("socat", "socat")]),
     "dashboard": (dashboard.check, [chart.tools, dashboard.tools]),
 }
 
@@ -57,7 +63,8 @@ def release_image(binary: pathlib.Path) -> pathlib.Path:
 def deploy(parts: list[str], binary: pathlib.Path | None, archive: pathlib.Path | None) -> dict[str, int]:
     if os.geteuid():
         raise Failed("run this lane as root, because it starts containers")
-    for program, package in ("buildah", "buildah"), ("busybox", "busybox"), ("umoci", "umoci"), ("runc", "runc"), ("ip", "iproute2"):
+    image.tools()
+    for program, package in ("umoci", "umoci"), ("runc", "runc"), ("ip", "iproute2"):
         apt(program, package)
     # The parts have no network to install from.
     for part in parts:

@@ -19,6 +19,8 @@ CHART = ROOT / "deploy" / "helm" / "highwater"
 RELEASE, NAMESPACE = "highwater", "test"
 SUFFIX = f"{NAMESPACE}.svc.cluster.local"
 ZONE_LABEL = "topology.kubernetes.io/zone"
+# The Kubernetes node's address in the network of outside clients. Reserved for documentation, like `SUBNET`.
+HOST_IP = "198.51.100.1"
 
 
 @functools.cache
@@ -103,7 +105,7 @@ class Pod:
     def field(self, path: str) -> str:
         if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
             return self.labels.get(label[1], "")
-        return {"metadata.name": self.name}[path]
+        return {"metadata.name": self.name, "status.hostIP": HOST_IP}[path]
 
     def volume(self, spec: Json, name: str) -> pathlib.Path:
         pod = spec["template"]["spec"]

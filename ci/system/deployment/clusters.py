@@ -126,9 +126,9 @@ def single(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
     return {}
 
 
-def write_secret(directory: pathlib.Path, authority: Authority) -> Identity:
+def write_secret(directory: pathlib.Path, authority: Authority, *outside: str) -> Identity:
     """Issues the nodes' certificate with the names that docs/kubernetes.md lists, and stores it as cert-manager does."""
-    names = [f"{RELEASE}.{SUFFIX}", f"*.{RELEASE}.{SUFFIX}", f"*.{RELEASE}-controller.{SUFFIX}"]
+    names = [f"{RELEASE}.{SUFFIX}", f"*.{RELEASE}.{SUFFIX}", f"*.{RELEASE}-controller.{SUFFIX}", *outside]
     identity = authority.issue("highwater", names=names)
     directory.mkdir(exist_ok=True)
     for name, content in ("tls-combined.pem", identity.pem().read_bytes()), ("ca.crt", authority.cert.read_bytes()):

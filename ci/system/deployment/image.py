@@ -3,11 +3,18 @@ import json
 import pathlib
 import re
 
+from support.cache import apt
 from support.node import eventually
 from support.run import ROOT
 from system.deployment.containers import Container, Image, Machine, attempt, run
 
 VOLUME = "/var/lib/highwater"
+
+
+def tools() -> None:
+    """Installs what `ci/release` needs for an image."""
+    for program, package in ("buildah", "buildah"), ("busybox", "busybox"), ("nc.openbsd", "netcat-openbsd"):
+        apt(program, package)
 
 
 def check(machine: Machine, directory: pathlib.Path) -> dict[str, int]:

@@ -30,10 +30,12 @@ EVERYTHING: Json = {
     "podAnnotations": {"team": "data"},
 }
 VOLUMES: Json = {"extraVolumes": [{"name": "extra", "emptyDir": {}}], "extraVolumeMounts": [{"name": "extra", "mountPath": "/extra"}]}
+EXTERNAL: Json = {"enabled": True, "type": "LoadBalancer", "address": "kafka-{ordinal}.test:{port}"}
 # What an upgrade can add to a cluster of release 0.3.0, which has the values above.
 ADDITIONS: Json = VOLUMES | {
     "commonLabels": {"team": "data"},
     "podLabels": {"tier": "log"},
+    "external": EXTERNAL | {"allowPlaintext": True, "annotations": {"name": "kafka-{ordinal}"}, "sourceRanges": ["192.0.2.0/24"]},
     "serviceAccount": {"create": True, "annotations": {"role": "store"}},
     "priorityClassName": "system-cluster-critical",
     "platformAssignsUser": True,
@@ -68,6 +70,13 @@ BAD_VALUES: list[tuple[Json, str]] = [
     ({"extraVolumes": [{"name": "data"}]}, "the name data is taken"),
     (VOLUMES | {"extraVolumes": []}, "has no volume extra"),
     (VOLUMES | {"extraVolumeMounts": [{"name": "extra", "mountPath": "/tmp/"}]}, "the path /tmp/ is taken"),
+    ({"external": EXTERNAL}, "needs tls.secretName or sasl.secretName"),
+    (SASL | {"external": EXTERNAL | {"type": ""}}, "set external.type"),
+    (SASL | {"external": EXTERNAL | {"address": ""}}, "set external.address"),
+    (SASL | {"external": EXTERNAL | {"address": "kafka-{id}.test:{port}"}}, "must give HOST:PORT"),
+    (SASL | {"external": EXTERNAL | {"address": "kafka.test:{port}"}}, "add {ordinal}"),
+    (SASL | {"external": EXTERNAL | {"address": "{hostIP}:{port}"}}, "needs external.type=NodePort"),
+    (SASL | {"external": EXTERNAL | {"type": "NodePort", "sourceRanges": ["192.0.2.0/24"]}}, "needs external.type=LoadBalancer"),
     ({"prometheusRule": {"enabled": True}}, "needs podMonitor.enabled"),
     (MONITORED | {"prometheusRule": {"enabled": True, "disabled": ["Typo"]}}, "there is no alert Typo"),
 ]
@@ -177,6 +186,7 @@ def check_additions() -> None:
         assert of_kind(objects, "ServiceAccount")[pod["spec"]["serviceAccountName"]]["metadata"]["annotations"] == {"role": "store"}
     assert "serviceAccountName" not in console["spec"], "the account may have access to the object store"
     assert "--timeout=5" in console["spec"]["containers"][0]["command"]
+    assert of_kind(objects, "Service")[f"{RELEASE}-2-external"]["metadata"]["annotations"] == {"name": "kafka-2"}
 
     def selects_console(selector: Json) -> bool:
         return bool(selector["matchLabels"].items() <= console["metadata"]["labels"].items())
@@ -254,6 +264,7 @@ def check(_: Machine, directory: pathlib.Path) -> dict[str, int]:
 
     server = ApiServer(directory)
     with server.running():
+        install(server, "node-ports", SASL | {"external": EXTERNAL | {"type": "NodePort"}})
         install(server, "everything", EVERYTHING)
         install(server, "defaults", {})
         install(server, "additions", EVERYTHING | ADDITIONS | SASL | {"console": ADDITIONS["console"] | {"noLogin": False}})
