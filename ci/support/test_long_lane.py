@@ -39,7 +39,8 @@ class Nightly(unittest.TestCase):
     def test_the_workflow_runs_every_part(self) -> None:
         workflow = (ROOT / ".github" / "workflows" / "nightly.yml").read_text()
         jobs = re.findall(r"^ +- (\w+)(?: --shard (\d+/\d+))?$", workflow, re.M)
-        self.assertEqual({part for part, _ in jobs}, set(long_lane.PARTS))
+        # `arm` needs Debian, whose package sources also serve other architectures. The release workflow builds on an Arm runner.
+        self.assertEqual({part for part, _ in jobs}, set(long_lane.PARTS) - {"arm"})
         for part in long_lane.PARTS:
             shards = [shard or "1/1" for name, shard in jobs if name == part]
             self.assertEqual(shards, [f"{number + 1}/{len(shards)}" for number in range(len(shards))], part)

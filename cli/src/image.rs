@@ -18,8 +18,12 @@ const MARKER: &str = "/etc/highwater-image";
 /// The image's defaults, unless the user has mounted another file there.
 const DEFAULTS: &str = "/etc/highwater/server.properties";
 
+const ADVERTISED: &str = "advertised.listeners";
+const LOCALHOST: &str = "PLAINTEXT://localhost:9092";
+
 /// Where Apache's and Bitnami's images look for a mounted file.
-const KAFKA_FILES: [&str; 3] = [
+const KAFKA_FILES: [&str; 4] = [
+    "/opt/kafka/config/server.properties",
     "/mnt/shared/config/server.properties",
     "/opt/bitnami/kafka/config/server.properties",
     "/bitnami/kafka/config/server.properties",
@@ -52,16 +56,35 @@ pub(crate) fn has_defaults(file: &Path, properties: &Properties) -> bool {
     is_inside() && file == Path::new(DEFAULTS) && properties.get("log.dirs") == Some(volumes::OWN)
 }
 
-/// Returns the settings files that the user has mounted for Kafka.
-pub(crate) fn mounted_files() -> impl Iterator<Item = &'static Path> {
-    KAFKA_FILES
-        .into_iter()
-        .map(Path::new)
-        .filter(|file| file.exists())
+/// Prepares the defaults for the user's variables, and reads the files that are mounted for Kafka. An empty value stands for a default
+/// that [`complete`] chooses.
+pub(crate) fn prepare(
+    properties: &mut Properties,
+    read: impl Fn(&mut Properties, &Path) -> Result<(), SettingsError>,
+) -> Result<(), SettingsError> {
+    if properties.get(ADVERTISED) == Some(LOCALHOST) {
+        properties.set(ADVERTISED, "", DEFAULTS);
+    }
+    for file in KAFKA_FILES.iter().filter(|file| Path::new(file).exists()) {
+        read(properties, Path::new(file))?;
+        // Only a candidate, because earlier images ignored the file, and so kept their data elsewhere.
+        if let Some(directory) = properties
+            .get("log.dirs")
+            .filter(|directory| *directory != volumes::OWN)
+            .map(str::to_owned)
+        {
+            properties.set("log.dir", &directory, file);
+        }
+    }
+    properties.set("log.dirs", "", DEFAULTS);
+    Ok(())
 }
 
-/// Adds the defaults that depend on the user's settings and volumes. An empty `log.dirs` stands for none.
+/// Adds the defaults that depend on the user's settings and volumes.
 pub(crate) fn complete(properties: &mut Properties) -> Result<(), SettingsError> {
+    if properties.get(ADVERTISED) == Some("") {
+        advertise(properties);
+    }
     let directory = match properties.get("log.dirs").unwrap_or_default() {
         "" => {
             let has_data = |directory: &str| subdirectory::has_data(Path::new(directory));
@@ -100,14 +123,20 @@ pub(crate) fn check_data_directory(data: &Path) -> Option<String> {
     Volumes::read().warning(&data)
 }
 
-/// Returns a warning for a file in Bitnami's style that relies on that image's default, which is the container's host name.
-pub(crate) fn check_advertised(properties: &Properties) -> Option<String> {
-    let is_set = |name| std::env::var_os(name).is_some();
-    let is_default = properties.get("advertised.listeners") == Some("PLAINTEXT://localhost:9092")
-        && !is_set("KAFKA_ADVERTISED_LISTENERS")
-        && !is_set("KAFKA_CFG_ADVERTISED_LISTENERS");
-    (is_default && is_set("KAFKA_CFG_LISTENERS") && properties.get("process.roles") != Some("controller")).then(|| {
-        "advertising localhost:9092, which other containers cannot reach: for them, set KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://:9092"
-            .to_owned()
-    })
+/// Advertises localhost, for clients on the host. A node of a cluster, or one with Bitnami's variables, advertises its listeners as Kafka does.
+fn advertise(properties: &mut Properties) {
+    let value = |key| properties.get(key).unwrap_or_default();
+    let is_cluster =
+        value("controller.quorum.voters").contains(',') || value("process.roles") == "controller";
+    let is_bitnamis = std::env::var_os("KAFKA_CFG_LISTENERS").is_some();
+    if (is_cluster || is_bitnamis) && !value("listeners").contains("0.0.0.0") {
+        return;
+    }
+    if !value("listeners").is_empty() || !value("zookeeper.connect").is_empty() {
+        tracing::warn!(
+            event = "config_warning",
+            "advertising localhost:9092, which other containers cannot reach: for them, set KAFKA_ADVERTISED_LISTENERS"
+        );
+    }
+    properties.set(ADVERTISED, LOCALHOST, DEFAULTS);
 }

@@ -105,8 +105,14 @@ struct Connection {
 impl Connection {
     /// Returns the arguments of one of our own commands: this connection's, and then `words`.
     fn arguments<A: Args>(&self, timeout_seconds: u32, words: &[&str]) -> Result<A, Failure> {
+        // Java resolves an empty host to this machine.
+        let host = if self.bootstrap_server.starts_with(':') {
+            "localhost"
+        } else {
+            ""
+        };
         let mut all = vec![
-            format!("--bootstrap={}", self.bootstrap_server),
+            format!("--bootstrap={host}{}", self.bootstrap_server),
             format!("--timeout={timeout_seconds}"),
         ];
         all.extend(

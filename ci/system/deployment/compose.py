@@ -55,12 +55,19 @@ def check_volumes(machine: Machine, podman: Podman) -> None:
     with node(podman, f"--volume=own:{OWN}", "--read-only") as log:
         assert "config_warning" not in log, log
         run(machine.binary, "produce", "orders", stdin="kept\n")
-    with node(podman, f"--volume=own:{OWN}", f"--volume=empty:{KAFKAS}") as log:
+    settings = podman.directory / "server.properties"
+    settings.write_text(f"num.partitions=7\nlog.dirs={KAFKAS}\n")
+    mounted = f"--volume={settings}:/mnt/shared/config/server.properties:ro"
+    with node(podman, f"--volume=own:{OWN}", f"--volume=empty:{KAFKAS}", mounted) as log:
         assert f"{OWN} is not on the volume at {KAFKAS}" in log, log
         assert run(machine.binary, "consume", "orders") == "kept\n"
-    settings = podman.directory / "server.properties"
-    settings.write_text("num.partitions=7\n")
-    with node(podman, "--volume=other:/kafka", f"--volume={settings}:/mnt/shared/config/server.properties:ro", "--user=appuser") as log:
+        podman("stop", "node")
+        # The command in docs/containers.md.
+        podman("run", "--rm", "--volumes-from=node", "highwater", "sh", "-c", f"mv {OWN}/* {KAFKAS}")
+    with node(podman, f"--volume=empty:{KAFKAS}", "--hostname=kafka", "--env=KAFKA_CFG_LISTENERS=PLAINTEXT://:9092") as log:
+        assert "PLAINTEXT://kafka:9092" in log, log
+        assert podman("exec", "node", "highwater", "consume", "orders") == "kept\n"
+    with node(podman, "--volume=other:/kafka", mounted, "--user=appuser") as log:
         assert "at /kafka, so removing the container loses the records" in log, log
         assert "partitions 7" in run(machine.binary, "topics", "create", "orders")
 

@@ -24,13 +24,14 @@ const NOT_FOR_DATA: [&str; 7] = [
     "/mnt/shared/config",
 ];
 
-/// An engine mounts these itself in a container with a read-only root.
-const SCRATCH: [&str; 3] = ["/", "/tmp", "/var/tmp"];
+/// A container with a read-only root has mounts here. They attract no data, although Apache's directories are in /tmp.
+const SCRATCH: [&str; 2] = ["/tmp", "/var/tmp"];
 
 struct Volume {
     target: PathBuf,
     /// `docker compose down` and `up` replace such a volume.
     is_anonymous: bool,
+    is_scratch: bool,
     is_writable: bool,
 }
 
@@ -53,25 +54,27 @@ impl Volumes {
             let name = source
                 .strip_suffix("/_data")
                 .and_then(|path| path.rsplit('/').next());
-            (!SCRATCH.contains(&target)).then(|| Volume {
+            let is_scratch = SCRATCH.contains(&target);
+            (target != "/" && !(is_scratch && line.contains(" - tmpfs "))).then(|| Volume {
                 target: target.replace("\\040", " ").into(),
                 is_anonymous: name.is_some_and(|name| {
                     name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
                 }),
+                is_scratch,
                 is_writable: options.starts_with("rw"),
             })
         };
         Self(table.lines().filter_map(volume).collect())
     }
 
-    fn is_on_named_volume(&self, directory: &Path) -> bool {
+    fn named_volume_of(&self, directory: &Path) -> Option<&Volume> {
         let above = self
             .0
             .iter()
             .filter(|volume| directory.starts_with(&volume.target));
         above
             .max_by_key(|volume| volume.target.as_os_str().len())
-            .is_some_and(|volume| !volume.is_anonymous)
+            .filter(|volume| !volume.is_anonymous)
     }
 
     /// Returns the directory that has Highwater's data, or else the first that is on a volume of the user's.
@@ -93,7 +96,10 @@ impl Volumes {
         {
             [] => candidates
                 .into_iter()
-                .find(|directory| self.is_on_named_volume(Path::new(directory)))
+                .find(|directory| {
+                    self.named_volume_of(Path::new(directory))
+                        .is_some_and(|volume| !volume.is_scratch)
+                })
                 .unwrap_or(OWN),
             [only] => only,
             [first, second, ..] => {
@@ -107,7 +113,7 @@ impl Volumes {
 
     /// Returns a warning if `data` is beside a volume that may be meant for it.
     pub(super) fn warning(&self, data: &Path) -> Option<String> {
-        let is_safe = self.is_on_named_volume(data);
+        let is_safe = self.named_volume_of(data).is_some();
         let unused = self.0.iter().filter(|volume| {
             let target = &volume.target;
             let is_kafkas = KAFKA_DIRECTORIES
@@ -118,7 +124,7 @@ impl Volumes {
             !volume.is_anonymous
                 && !data.starts_with(target)
                 && may_be_for_data
-                && (is_kafkas || !is_safe)
+                && (is_kafkas && !volume.is_scratch || !is_safe)
         });
         let unused =
             Vec::from_iter(unused.map(|volume| volume.target.to_string_lossy())).join(" or ");
@@ -188,6 +194,7 @@ mod tests {
         for (target, data) in [
             ("/var/lib/kafka/data", OWN),
             ("/kafka", OWN),
+            ("/tmp", OWN),
             ("/var/lib/kafka/data", "/tmp/logs"),
             (OWN, "/tmp/logs"),
         ] {
@@ -197,6 +204,13 @@ mod tests {
                 "{warning}"
             );
         }
-        assert_eq!(container(&[OWN, "/backups"]).warning(Path::new(OWN)), None);
+        assert_eq!(
+            container(&[OWN, "/backups", "/tmp"]).warning(Path::new(OWN)),
+            None
+        );
+        assert_eq!(
+            container(&["/scripts", "/tmp"]).warning(Path::new("/tmp/kafka-logs")),
+            None
+        );
     }
 }

@@ -26,8 +26,8 @@ pub(super) fn explain(error: &io::Error, data: &Path) -> String {
             .find(|owner| *owner != user)
             .unwrap_or(0);
         format!(
-            "run `chown -R {user}` on the volume, or run the container as the volume's owner (`user: \"{other}\"` in Compose); \
-             see docs/containers.md#volumes"
+            "run `chown -R {user}` on the volume, run the container as the directory's owner (`user: \"{other}\"` in Compose), \
+             or keep the data in a new volume at /var/lib/kafka/data; see docs/containers.md#volumes"
         )
     } else {
         format!(

@@ -74,14 +74,9 @@ impl Sources {
         }
         let mut properties = self.merge()?;
         resolve_connection_limits(&mut properties)?;
-        let advertised = image::check_advertised(&properties);
         let (settings, mut warnings) = properties.into_settings(&host_name())?;
         if image::is_inside() {
-            warnings.extend(
-                advertised
-                    .into_iter()
-                    .chain(image::check_data_directory(&settings.data)),
-            );
+            warnings.extend(image::check_data_directory(&settings.data));
         }
         for warning in warnings {
             tracing::warn!(event = "config_warning", "{warning}");
@@ -100,11 +95,7 @@ impl Sources {
             .as_ref()
             .is_some_and(|file| image::has_defaults(file, &properties));
         if has_image_defaults {
-            // The volumes decide, unless a later source names a directory.
-            properties.set("log.dirs", "", "the image");
-            for file in image::mounted_files() {
-                read_file(&mut properties, file)?;
-            }
+            image::prepare(&mut properties, read_file)?;
         }
         if self.environment {
             properties.read_environment(std::env::vars_os())?;

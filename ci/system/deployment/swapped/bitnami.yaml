@@ -17,7 +17,7 @@ services:
       KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: 0@kafka:9093
       KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE: "false"
     healthcheck:
-      test: kafka-topics.sh --list --bootstrap-server localhost:9092
+      test: kafka-topics.sh --list --bootstrap-server :9092
       start_period: 1m
   setup:
     image: highwater
