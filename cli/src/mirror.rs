@@ -15,12 +15,12 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use highwater_client::Config;
-use highwater_client::mirror::{self, Cluster, Mirror, Options, WayBack};
+use highwater_client::mirror::{self, Cluster, Mirror, Options, Overrides, Pace, Report, WayBack};
 use highwater_io_real::process;
 
 use crate::out::{Failure, escape};
 use crate::reach::Reach;
-use crate::time;
+use crate::{time, units};
 use selection::Selection;
 
 /// How long the same message is not printed again, and how many messages are remembered for that.
@@ -69,7 +69,8 @@ impl Link {
             topics: self.selection.topics(),
             groups: self.selection.groups(),
             prefix: String::new(),
-            replicas: -1,
+            durability: Overrides::default(),
+            pace: Pace::default(),
             interval: Duration::from_secs(5),
             fetch_bytes: Cluster::FETCH_BYTES,
             report: reporter(),
@@ -81,6 +82,25 @@ impl Link {
     }
 }
 
+#[derive(Args, Debug)]
+pub(crate) struct Replication {
+    /// The replication factor of new topics [default: the higher of the source's and this cluster's default, at most the brokers].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+    replicas: Option<i16>,
+    /// The min.insync.replicas of new topics [default: the higher of the source's and this cluster's default, as the replicas allow].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+    min_insync_replicas: Option<i16>,
+}
+
+impl Replication {
+    pub(crate) fn overrides(&self) -> Overrides {
+        Overrides {
+            replicas: self.replicas,
+            min_isr: self.min_insync_replicas,
+        }
+    }
+}
+
 #[derive(Subcommand, Debug)]
 enum Command {
     /// List what in the source would not work in Highwater, or is not copied. Exits with 1 if something prevents a move.
@@ -89,9 +109,11 @@ enum Command {
     Run {
         #[command(flatten)]
         link: Link,
-        /// The replication factor of new mirrors [default: the broker's default.replication.factor].
-        #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
-        replicas: Option<i16>,
+        #[command(flatten)]
+        replication: Replication,
+        /// Fetch at most this many bytes a second, such as 20MB.
+        #[arg(long, value_name = "SIZE", value_parser = rate)]
+        max_rate: Option<u64>,
         /// How often to copy group offsets and configs, and to look for new topics.
         #[arg(long, value_name = "DURATION", value_parser = period, default_value = "5s")]
         interval: Duration,
@@ -139,6 +161,13 @@ fn period(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "must be from 100ms to 1h".to_owned())
 }
 
+pub(crate) fn rate(text: &str) -> Result<u64, String> {
+    match units::size(text)? {
+        ..1000 => Err("must be at least 1KB; write a rate such as 20MB".to_owned()),
+        rate => Ok(rate),
+    }
+}
+
 impl From<mirror::Error> for Failure {
     fn from(error: mirror::Error) -> Self {
         Self::Said(error.to_string())
@@ -156,7 +185,8 @@ pub(crate) fn progress(text: &str) {
     );
 }
 
-fn reporter() -> Arc<dyn Fn(&str) + Send + Sync> {
+/// Returns a function that prints progress, and repeats a line at most once a minute.
+pub(crate) fn reporter() -> Report {
     let printed = Mutex::new(BTreeMap::<String, Instant>::new());
     Arc::new(move |text| {
         let mut printed = printed.lock().expect("printing does not panic");
@@ -189,12 +219,14 @@ pub(crate) async fn mirror(Arguments { command, reach }: Arguments) -> Result<()
         Command::Check(link) => check::check(&link.options(&reach)?, out).await,
         Command::Run {
             link,
-            replicas,
+            replication,
+            max_rate,
             interval,
             metrics,
         } => {
             let options = Options {
-                replicas: replicas.unwrap_or(-1),
+                durability: replication.overrides(),
+                pace: Pace::new(max_rate),
                 interval,
                 ..link.options(&reach)?
             };

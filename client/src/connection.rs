@@ -22,6 +22,9 @@ const BUDGET: usize = 64 << 20;
 /// The longest answer that is believed. What servers of other protocols say first is longer, if it is read as a length.
 const LONGEST: usize = 256 << 20;
 
+/// A larger response gets a buffer of its own size, which is freed with it. An idle connection would otherwise keep up to twice as much.
+const LARGE_FRAME: usize = 2 << 20;
+
 /// A half of a real or a simulated socket.
 #[derive(Debug)]
 struct Socket<T>(T);
@@ -314,12 +317,13 @@ async fn read_frames(reader: &mut Incoming, expected: &Shared) -> io::Result<()>
     let mut buffer = BytesMut::new();
     loop {
         while buffer.len() < 4 || buffer.len() < 4 + length(&buffer)? {
-            buffer.reserve(64 * 1024);
             let missing = if buffer.len() < 4 {
                 0
             } else {
                 4 + length(&buffer)? - buffer.len()
             };
+            let is_large = buffer.len() + missing > LARGE_FRAME;
+            buffer.reserve(if is_large { missing } else { 64 * 1024 });
             match reader.read(&mut buffer, missing).await {
                 Ok(1..) => {}
                 // With TLS 1.3 a server rejects the client's certificate after the handshake.

@@ -16,6 +16,9 @@ use crate::out::{Failure, Out, warn};
 
 const ROWS_PER_REQUEST: usize = 500;
 const ANY: i8 = 1;
+const DENY: i8 = 2;
+const PREFIXED: i8 = 4;
+const TOPIC_RESOURCE: i8 = 2;
 const CLUSTER_RESOURCE: i8 = 4;
 
 /// The numbers are those of Kafka's protocol.
@@ -28,6 +31,14 @@ pub(crate) struct Acl {
     principal: String,
     host: String,
     operation: i8,
+}
+
+impl Acl {
+    /// Returns the topic on which this ACL denies something, and whether that name is a prefix.
+    pub(super) fn denied_topic(&self) -> Option<(&str, bool)> {
+        (self.permission == DENY && self.resource_type == TOPIC_RESOURCE)
+            .then_some((&self.resource, self.pattern == PREFIXED))
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,12 +1,21 @@
 //! The options that select the topics and groups of a mirror, a backup or a restore.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use clap::Args;
-use highwater_client::Client;
-use highwater_client::mirror::Filter;
+use highwater_client::mirror::{Cluster, Filter};
+use highwater_client::{Client, Whom};
 use highwater_core::ErrorCode;
+use highwater_core::wire::generated::MetadataRequest;
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use regex_lite::Regex;
+
+use super::access;
+use crate::out::Failure;
+
+/// Only a right for all topics covers this name.
+const ANY_TOPIC: &str = "-any-topic";
 
 #[derive(Args, Debug)]
 pub(crate) struct Topics {
@@ -47,6 +56,126 @@ impl Selection {
     pub(crate) fn groups(&self) -> Option<Filter> {
         (!self.no_groups).then(|| filter(&self.groups, &self.exclude_groups))
     }
+
+    fn unmatched_patterns(&self, names: &[&str]) -> Vec<&str> {
+        let patterns = self.topics.topics.iter();
+        patterns
+            .filter(|pattern| !names.iter().any(|name| pattern.is_match(name)))
+            .map(as_typed)
+            .collect()
+    }
+
+    /// Returns a warning for each `--topics` that matches none of these names.
+    pub(crate) fn unmatched(&self, names: &[&str]) -> Vec<String> {
+        let patterns = self.unmatched_patterns(names).into_iter();
+        patterns
+            .map(|pattern| format!("--topics {pattern} matches no topic"))
+            .collect()
+    }
+
+    /// Returns warnings about topics that the cluster's last listing may lack, because ACLs shorten it without notice.
+    ///
+    /// # Errors
+    /// If an ACL hides a topic that `--topics` names.
+    pub(crate) async fn omissions(&self, cluster: &mut Cluster) -> Result<Vec<String>, Failure> {
+        let (client, role, is_selected) = (&mut cluster.client, cluster.role, self.topics());
+        let listed = Vec::from_iter(cluster.topics.keys().map(|name| name.as_str()));
+        let mut warnings = self.unmatched(&listed);
+        let named = Vec::from_iter(
+            self.topics
+                .topics
+                .iter()
+                .map(|pattern| plain_names(as_typed(pattern))),
+        );
+        let missing = named
+            .iter()
+            .flatten()
+            .flatten()
+            .filter(|name| is_selected(name) && !listed.contains(&name.as_str()));
+        if let Some(name) = denied(client, missing).await?.first() {
+            return Err(Failure::Said(format!(
+                "ACLs hide the topic {name} in {role}: allow Describe on it, or remove it from --topics"
+            )));
+        }
+        if !named.is_empty() && named.iter().all(Option::is_some) {
+            return Ok(warnings);
+        }
+        // The broker decides whether an ACL applies to this user, so each denial is tried with a name that it covers.
+        let mut probes = BTreeMap::from([(ANY_TOPIC.to_owned(), "topics".to_owned())]);
+        let acls = access::read_acls(client).await;
+        if let Err(Failure::Said(why)) = &acls {
+            warnings.push(format!(
+                "cannot tell whether ACLs hide topics in {role}: {why}"
+            ));
+        }
+        for (name, is_prefix) in acls.iter().flatten().filter_map(access::Acl::denied_topic) {
+            let example = format!("{name}x");
+            if is_prefix
+                && !self
+                    .topics
+                    .exclude_topics
+                    .iter()
+                    .any(|pattern| pattern.is_match(&example))
+            {
+                probes.insert(example, format!("the topics that begin with '{name}'"));
+            } else if !is_prefix && name != "*" && is_selected(name) {
+                probes.insert(name.to_owned(), format!("the topic {name}"));
+            }
+        }
+        let hidden = denied(client, probes.keys()).await?;
+        warnings.extend(hidden.iter().filter_map(|name| probes.get(name)).map(|what| {
+            format!("ACLs may hide {what} from this user in {role}, and hidden topics are left out")
+        }));
+        Ok(warnings)
+    }
+}
+
+/// Undoes [`whole_name`].
+fn as_typed(pattern: &Regex) -> &str {
+    let text = pattern.as_str();
+    &text["^(?:".len()..text.len() - ")$".len()]
+}
+
+/// Returns the topics in a pattern such as `orders|hr.payroll`, or `None` if it is more than a list of names.
+fn plain_names(pattern: &str) -> Option<Vec<String>> {
+    let is_name = |name: &str| {
+        !name.is_empty()
+            && name
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
+    };
+    pattern
+        .replace("\\.", ".")
+        .split('|')
+        .map(|name| is_name(name).then(|| name.to_owned()))
+        .collect()
+}
+
+/// Returns the names that the user may not describe, whether or not they exist.
+async fn denied(
+    client: &mut Client,
+    names: impl Iterator<Item = &String>,
+) -> Result<BTreeSet<String>, Failure> {
+    let topics = Vec::from_iter(names.map(|name| MetadataRequestTopic {
+        name: Some(name.as_str().into()),
+        ..Default::default()
+    }));
+    if topics.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let request = MetadataRequest {
+        topics: Some(topics),
+        allow_auto_topic_creation: false,
+        ..Default::default()
+    };
+    let response = client
+        .ask(Whom::Anyone, "describe topics", &request, |_| (0, None))
+        .await?;
+    let rows = response
+        .topics
+        .into_iter()
+        .filter(|row| row.error_code == ErrorCode::TopicAuthorizationFailed.code());
+    Ok(rows.filter_map(|row| Some(row.name?.to_string())).collect())
 }
 
 fn whole_name(pattern: &str) -> Result<Regex, regex_lite::Error> {

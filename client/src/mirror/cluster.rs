@@ -2,26 +2,25 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use highwater_core::Offset;
 use highwater_core::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use highwater_core::wire::generated::list_offsets_request::{
     ListOffsetsPartition, ListOffsetsTopic,
 };
-use highwater_core::wire::generated::{FetchRequest, ListOffsetsRequest, MetadataRequest};
-use highwater_core::wire::{Records, Request, Str, Uuid};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::metadata_response::MetadataResponseTopic;
+use highwater_core::wire::generated::{ListOffsetsRequest, MetadataRequest};
+use highwater_core::wire::{Request, Str, Uuid};
+use highwater_core::{ErrorCode, Offset};
 
-use super::Filter;
 use super::error::{Error, Result, check};
+use super::pace::{Pace, Window};
+use super::{Filter, Report};
 use crate::connection::Pending;
 use crate::routing::host_and_port;
 use crate::{Client, Config};
-
-/// The first version of Fetch that names a topic by its id, and so cannot read a recreated topic (KIP-516).
-const FETCH_BY_ID: i16 = 13;
 
 /// The topics that hold a cluster's own state, apart from those that Metadata marks as internal.
 const OWN_TOPICS: [&str; 2] = ["__remote_log_metadata", "__cluster_metadata"];
@@ -70,6 +69,8 @@ pub struct Topic {
     pub is_internal: bool,
     /// By partition.
     pub leaders: Vec<Leader>,
+    /// The fewest replicas of a partition, because a reassignment adds some for a while.
+    pub(super) replicas: i16,
     /// With the prefix.
     name: Str,
 }
@@ -96,32 +97,25 @@ pub(super) enum Named {
 /// A response's own error code, its throttle time, and the error code and value of each partition.
 pub(super) type Parsed<U> = (i16, i32, Vec<(Named, i32, i16, U)>);
 
-#[derive(Clone, Debug)]
-pub(super) struct Fetched {
-    /// The last batch may be incomplete.
-    pub(super) batches: Bytes,
-    pub(super) start: Offset,
-    pub(super) high_watermark: Offset,
-    pub(super) aborted: Vec<(i64, Offset)>,
-}
-
 /// A cluster, in which only the topics and groups with a prefix exist. All names here are without that prefix.
 ///
-/// No method retries, and only [`Cluster::refresh`] changes the metadata. Requests in between therefore reach the same leaders.
+/// No method retries after an error, and only [`Cluster::refresh`] changes the metadata. Requests in between therefore reach the same leaders.
 pub struct Cluster {
     pub client: Client,
     pub id: String,
     pub topics: BTreeMap<Str, Topic>,
     names: BTreeMap<Uuid, Str>,
     /// Names the cluster in errors.
-    pub(super) role: &'static str,
+    pub role: &'static str,
     pub(super) prefix: String,
-    pub(super) fetch_bytes: i32,
+    pub(super) window: Window,
+    pub pace: Pace,
+    pub report: Report,
     refreshes: usize,
 }
 
 impl Cluster {
-    pub const FETCH_BYTES: i32 = 4 << 20;
+    pub const FETCH_BYTES: i32 = 16 << 20;
 
     pub fn new(config: &Config, role: &'static str, prefix: &str) -> Result<Self> {
         Ok(Self {
@@ -133,7 +127,9 @@ impl Cluster {
             names: BTreeMap::new(),
             role,
             prefix: prefix.to_owned(),
-            fetch_bytes: Self::FETCH_BYTES,
+            window: Window::new(Self::FETCH_BYTES),
+            pace: Pace::default(),
+            report: Arc::new(|_| {}),
             refreshes: 0,
         })
     }
@@ -223,6 +219,7 @@ impl Cluster {
                     None => leaders.push(*old),
                 }
             }
+            let replicas = topic.partitions.iter().map(|one| one.replica_nodes.len());
             let is_internal = topic.is_internal || OWN_TOPICS.contains(&&*name);
             topics.insert(
                 short,
@@ -230,6 +227,7 @@ impl Cluster {
                     id: topic.topic_id,
                     is_internal,
                     leaders,
+                    replicas: replicas.min().unwrap_or(1).clamp(1, i16::MAX as usize) as i16,
                     name,
                 },
             );
@@ -247,6 +245,42 @@ impl Cluster {
             "{} is too old: copying needs topic ids in fetches, which Kafka has from 3.1 on",
             self.role
         ))
+    }
+
+    /// Asks every broker for one topic, by its full name.
+    pub(super) async fn describe_everywhere(
+        &mut self,
+        topic: Str,
+    ) -> Result<Vec<MetadataResponseTopic>> {
+        let request = MetadataRequest {
+            topics: Some(vec![MetadataRequestTopic {
+                name: Some(topic),
+                ..Default::default()
+            }]),
+            allow_auto_topic_creation: false,
+            ..Default::default()
+        };
+        let mut rows = Vec::new();
+        for broker in Vec::from_iter(self.client.brokers.keys().copied()) {
+            rows.extend(self.call(Some(broker), &request, None).await?.topics);
+        }
+        Ok(rows)
+    }
+
+    /// Fails unless the topic with this id is gone. A listing also lacks a topic if its broker lags, or if an ACL hides it.
+    pub async fn confirm_deleted(&mut self, topic: &str, id: Uuid) -> Result<()> {
+        for row in self.describe_everywhere(self.prefixed(topic)).await? {
+            if row.error_code != ErrorCode::UnknownTopicOrPartition.code() {
+                check(row.error_code, None, || format!("{topic} in {}", self.role))?;
+            }
+            if row.topic_id == id {
+                return Err(Error::retriable(format!(
+                    "only some brokers of {} list {topic}",
+                    self.role
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Returns what identifies a topic among all clusters.
@@ -299,8 +333,14 @@ impl Cluster {
         version: Option<i16>,
     ) -> Result<Pending<R>> {
         self.client.reach(address).await?;
-        if version.is_some_and(|version| !self.client.links[address].supports::<R>(version)) {
-            return Err(self.too_old());
+        if let Some(version) = version
+            && !self.client.links[address].supports::<R>(version)
+        {
+            return Err(Error::fatal(format!(
+                "{} lacks version {version} of {}, which Kafka has from 3.1 on",
+                self.role,
+                R::NAME
+            )));
         }
         Ok(self.client.send_in(address, request, version).await?)
     }
@@ -394,6 +434,16 @@ impl Cluster {
     ) -> Result<Results<U>> {
         self.client.throttle(address, throttle_ms);
         check(code, None, || format!("{address} of {}", self.role))?;
+        if throttle_ms > 0 {
+            self.pace.on_throttle();
+            (self.report)(&format!("throttled by a quota in {}", self.role));
+            // Kafka responds to a throttled fetch without any partition.
+            if rows.is_empty() {
+                check(ErrorCode::ThrottlingQuotaExceeded.code(), None, || {
+                    self.role.to_owned()
+                })?;
+            }
+        }
         let rows = rows
             .into_iter()
             .filter_map(|(topic, partition, code, value)| {
@@ -450,104 +500,5 @@ impl Cluster {
             (0, response.throttle_time_ms, rows.collect())
         })
         .await
-    }
-
-    /// Fetches without waiting, up to `limit`, which is [`Edge::Stable`] or [`Edge::HighWatermark`]. Once a response is full, its
-    /// remaining partitions are empty.
-    pub(super) async fn fetch(
-        &mut self,
-        from: Vec<(Place, Offset)>,
-        limit: Edge,
-        partition_max_bytes: i32,
-    ) -> Results<Fetched> {
-        // A caller that wants little of each partition gets a small response, which the connection keeps as its buffer.
-        let budget = self.fetch_bytes.min(partition_max_bytes.saturating_mul(32));
-        let partition = |row: &Row<Offset>| FetchPartition {
-            partition: row.partition,
-            current_leader_epoch: row.epoch,
-            fetch_offset: row.value,
-            partition_max_bytes,
-            ..Default::default()
-        };
-        let build = |rows: &[Row<Offset>], leaders: i32| FetchRequest {
-            max_bytes: (budget / leaders).max(1),
-            isolation_level: (limit == Edge::Stable).into(),
-            topics: by_topic(rows)
-                .map(|rows| FetchTopic {
-                    topic_id: rows[0].id,
-                    partitions: rows.iter().map(partition).collect(),
-                    ..Default::default()
-                })
-                .collect(),
-            ..Default::default()
-        };
-        self.scatter(from, Some(FETCH_BY_ID), build, |response| {
-            let mut rows = Vec::new();
-            for topic in response.responses {
-                for row in topic.partitions {
-                    let aborted = row.aborted_transactions.iter().flatten();
-                    let fetched = Fetched {
-                        aborted: aborted
-                            .map(|one| (one.producer_id, one.first_offset))
-                            .collect(),
-                        batches: match row.records {
-                            Some(Records::Inline(bytes)) if !bytes.is_empty() => bytes,
-                            _ => Bytes::new(),
-                        },
-                        start: row.log_start_offset,
-                        high_watermark: row.high_watermark,
-                    };
-                    rows.push((
-                        Named::Id(topic.topic_id),
-                        row.partition_index,
-                        row.error_code,
-                        fetched,
-                    ));
-                }
-            }
-            (response.error_code, response.throttle_time_ms, rows)
-        })
-        .await
-    }
-
-    pub(super) async fn fetch_one(
-        &mut self,
-        place: &Place,
-        from: Offset,
-        limit: Edge,
-    ) -> Result<Fetched> {
-        let mut results = self
-            .fetch(vec![(place.clone(), from)], limit, 1 << 20)
-            .await;
-        results.remove(place).expect("each row has a result")
-    }
-
-    /// Returns what `inspect` makes of the first batches from each offset on. It holds one round of fetches at a time.
-    pub async fn peek<T>(
-        &mut self,
-        mut from: Offsets,
-        inspect: impl Fn(&Place, &Bytes) -> T,
-    ) -> BTreeMap<Place, Result<T>> {
-        let mut results = Results::new();
-        while !from.is_empty() {
-            let rows = from
-                .iter()
-                .take(200)
-                .map(|(place, offset)| (place.clone(), *offset))
-                .collect();
-            let fetched = self.fetch(rows, Edge::HighWatermark, 16 << 10).await;
-            let is_empty =
-                |result: &Result<Fetched>| result.as_ref().is_ok_and(|one| one.batches.is_empty());
-            let is_last_round = fetched.values().all(is_empty);
-            for (place, result) in fetched
-                .into_iter()
-                .filter(|(_, result)| is_last_round || !is_empty(result))
-            {
-                from.remove(&place);
-                let result = result.map(|one| inspect(&place, &one.batches));
-                results.insert(place, result);
-            }
-        }
-        results
     }
 }

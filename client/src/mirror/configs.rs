@@ -24,6 +24,7 @@ use super::error::{Error, Result, check};
 const TOPIC_RESOURCE: i8 = 2;
 const SET_ON_TOPIC: i8 = 1;
 const BUILT_IN_DEFAULT: i8 = 5;
+pub(super) const MIN_ISR: &str = "min.insync.replicas";
 pub(super) const TOPICS_PER_REQUEST: usize = 100;
 
 /// These decide which records exist, so they are copied even if they have Kafka's defaults.
@@ -89,7 +90,7 @@ impl TopicConfigs {
     /// Returns the configs that are set on this topic, and that a copy does not get.
     pub fn left_out(&self) -> Configs {
         let left = self.0.iter().filter(|(name, value, is_own)| {
-            *is_own && !is_copied(name, value) && !name.starts_with("mirror.")
+            *is_own && !is_copied(name, value) && !name.starts_with("mirror.") && **name != *MIN_ISR
         });
         left.map(|(name, value, _)| (name.to_string(), value.to_string()))
             .collect()
@@ -132,7 +133,9 @@ impl Cluster {
                     format!("the configs of {} in {}", result.resource_name, self.role)
                 })?;
                 let set = result.configs.iter().filter(|one| {
-                    one.config_source != BUILT_IN_DEFAULT || ALWAYS_COPIED.contains(&&*one.name)
+                    one.config_source != BUILT_IN_DEFAULT
+                        || ALWAYS_COPIED.contains(&&*one.name)
+                        || one.name == MIN_ISR
                 });
                 let set = set.filter_map(|one| {
                     Some((

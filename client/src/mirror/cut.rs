@@ -1,11 +1,14 @@
 //! A cut: group offsets, and log ends below which all output for the consumed input is present and committed.
 
-use highwater_core::wire::Str;
+use std::collections::BTreeMap;
+
+use highwater_core::wire::{Str, Uuid};
 
 use super::Filter;
 use super::cluster::{Cluster, Edge, Offsets};
 use super::error::{Error, Result};
 use super::groups::Groups;
+use crate::io::clock;
 use crate::mirror_retry;
 
 #[derive(Clone, Debug)]
@@ -25,45 +28,119 @@ impl Cut {
     }
 }
 
+/// A cut that waits for the transactions that were open at its beginning. Later transactions do not delay it.
+pub struct PendingCut {
+    pub groups: Groups,
+    /// When the group offsets were read.
+    pub time_ms: i64,
+    /// The high watermarks just after that. The cut's ends will be no lower.
+    pub written: Offsets,
+    /// The topics that were deleted meanwhile, and are left out.
+    pub deleted: Vec<Str>,
+    ids: BTreeMap<Str, Uuid>,
+    /// The part of `written` that the last stable offsets have not reached yet.
+    unstable: Offsets,
+    obstacle: Option<String>,
+}
+
+impl PendingCut {
+    /// Names a transaction that the last poll has found open.
+    pub fn obstacle(&self) -> Option<&str> {
+        self.obstacle.as_deref()
+    }
+
+    /// Refreshes the metadata, and returns the cut if its transactions have ended. An error loses no progress.
+    pub async fn poll(&mut self, cluster: &mut Cluster) -> Result<Option<Cut>> {
+        cluster.refresh().await?;
+        self.drop_deleted(cluster).await?;
+        let places = |offsets: &Offsets| Vec::from_iter(offsets.keys().cloned());
+        let stable = cluster
+            .offsets(&places(&self.unstable), Edge::Stable)
+            .await?;
+        self.unstable.retain(|place, end| stable[place] < *end);
+        // A log that has lost records may never reach its former high watermark.
+        let ends = cluster
+            .offsets(&places(&self.unstable), Edge::LogEnd)
+            .await?;
+        self.unstable.retain(|place, _| stable[place] < ends[place]);
+        self.obstacle = self.unstable.keys().next().map(|place| {
+            format!(
+                "a transaction stays open at offset {} of {place} in {}",
+                stable[place], cluster.role
+            )
+        });
+        if self.obstacle.is_some() {
+            return Ok(None);
+        }
+        let ends = cluster
+            .offsets(&places(&self.written), Edge::HighWatermark)
+            .await?;
+        let mut groups = self.groups.clone();
+        clamp(&mut groups, &ends);
+        Ok(Some(Cut { groups, ends }))
+    }
+
+    async fn drop_deleted(&mut self, cluster: &mut Cluster) -> Result<()> {
+        let mut unlisted = self.ids.clone();
+        unlisted.retain(|name, id| cluster.topics.get(name).is_none_or(|topic| topic.id != *id));
+        for (name, id) in unlisted {
+            cluster.confirm_deleted(&name, id).await?;
+            self.ids.remove(&name);
+            self.written.retain(|place, _| place.0 != name);
+            self.unstable.retain(|place, _| place.0 != name);
+            clamp(&mut self.groups, &self.written);
+            self.deleted.push(name);
+        }
+        Ok(())
+    }
+}
+
 impl Cluster {
-    /// Takes a cut. It waits for the transactions that are open when it begins, and retries, for up to `timeout` at each step.
+    /// Reads the group offsets of a cut, with retries.
+    pub async fn begin_cut(
+        &mut self,
+        topics: &Filter,
+        groups: Option<&Filter>,
+    ) -> Result<PendingCut> {
+        let time_ms = clock::wall_ms();
+        let mut groups = mirror_retry!(self.retry_timeout(), {
+            self.refresh().await?;
+            self.all_group_offsets(groups, topics).await
+        })?;
+        // An offset is visible only once its transaction is decided, so its output is below these offsets. Its markers may not be.
+        let written = mirror_retry!(self.retry_timeout(), {
+            self.refresh().await?;
+            let places = self.places(&self.selected(topics));
+            self.offsets(&places, Edge::HighWatermark).await
+        })?;
+        clamp(&mut groups, &written);
+        let ids = self
+            .selected(topics)
+            .into_iter()
+            .map(|name| (name.clone(), self.topics[&name].id));
+        Ok(PendingCut {
+            groups,
+            time_ms,
+            deleted: Vec::new(),
+            ids: ids.collect(),
+            unstable: written.clone(),
+            written,
+            obstacle: None,
+        })
+    }
+
+    /// Takes a cut, and waits for up to `timeout` for its transactions.
     pub async fn cut(
         &mut self,
         topics: &Filter,
         groups: Option<&Filter>,
         timeout: std::time::Duration,
     ) -> Result<Cut> {
-        let mut groups = mirror_retry!(self.retry_timeout(), {
-            self.refresh().await?;
-            self.all_group_offsets(groups, topics).await
-        })?;
-        // An offset is visible only once its transaction is decided, so its output is below these offsets. Its markers may not be.
-        let mut written = mirror_retry!(self.retry_timeout(), {
-            self.refresh().await?;
-            let places = self.places(&self.selected(topics));
-            self.offsets(&places, Edge::HighWatermark).await
-        })?;
-        let places = Vec::from_iter(written.keys().cloned());
-        let mut is_stale = false;
-        let ends = mirror_retry!(timeout, {
-            if std::mem::replace(&mut is_stale, true) {
-                self.refresh().await?;
-            }
-            let stable = self
-                .offsets(&Vec::from_iter(written.keys().cloned()), Edge::Stable)
-                .await?;
-            written.retain(|place, end| stable[place] < *end);
-            if let Some((place, _)) = written.first_key_value() {
-                is_stale = false;
-                return Err(Error::retriable(format!(
-                    "a transaction stays open at offset {} of {place} in {}",
-                    stable[place], self.role
-                )));
-            }
-            self.offsets(&places, Edge::HighWatermark).await
-        })?;
-        clamp(&mut groups, &ends);
-        Ok(Cut { groups, ends })
+        let mut pending = self.begin_cut(topics, groups).await?;
+        mirror_retry!(timeout, {
+            let cut = pending.poll(self).await?;
+            cut.ok_or_else(|| Error::retriable(pending.obstacle().unwrap_or_default().to_owned()))
+        })
     }
 }
 

@@ -1,24 +1,23 @@
 //! Lists groups completely, and reads and commits their offsets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use highwater_core::coordinator::OFFSETS_TOPIC;
 use highwater_core::mirror::{NOTES_GROUP, copied_offset_epoch};
+use highwater_core::wire::Str;
 use highwater_core::wire::generated::list_groups_response::ListedGroup;
-use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_core::wire::generated::{
-    DescribeClusterRequest, FindCoordinatorRequest, ListGroupsRequest, MetadataRequest,
-    OffsetCommitRequest, OffsetFetchRequest,
+    DescribeClusterRequest, FindCoordinatorRequest, ListGroupsRequest, OffsetCommitRequest,
+    OffsetFetchRequest,
 };
-use highwater_core::wire::{Request, Str};
 use highwater_core::{ErrorCode, Offset};
 
 use super::Filter;
-use super::cluster::{Cluster, Edge, Place};
+use super::cluster::{Cluster, Place};
 use super::error::{Error, Result, check};
 use crate::Whom;
 
@@ -27,7 +26,7 @@ const GROUPS_PER_REQUEST: usize = 50;
 pub(super) const OFFSETS_PER_REQUEST: usize = 200;
 const DESCRIBE_OPERATION: i32 = 1 << 8;
 /// The first versions that take several groups.
-const BATCHED_FIND_COORDINATOR: i16 = 4;
+pub(super) const BATCHED_FIND_COORDINATOR: i16 = 4;
 const BATCHED_OFFSET_FETCH: i16 = 8;
 
 /// A group's committed offsets, each with its metadata.
@@ -39,52 +38,6 @@ pub(super) fn is_active(group: &ListedGroup) -> bool {
 }
 
 impl Cluster {
-    /// Sends a listing request to every coordinator of an internal topic. A broker lists only what it coordinates at that moment, so
-    /// each must confirm its leader epochs before and after.
-    pub(super) async fn ask_coordinators<R: Request>(
-        &mut self,
-        topic: Str,
-        request: &R,
-    ) -> Result<Vec<R::Response>> {
-        let places = self.places(std::slice::from_ref(&topic));
-        if places.is_empty() {
-            let topics = Some(vec![MetadataRequestTopic {
-                name: Some(topic.clone()),
-                ..Default::default()
-            }]);
-            let request = MetadataRequest {
-                topics,
-                allow_auto_topic_creation: false,
-                ..Default::default()
-            };
-            for broker in Vec::from_iter(self.client.brokers.keys().copied()) {
-                for row in self.call(Some(broker), &request, None).await?.topics {
-                    if row.error_code != ErrorCode::UnknownTopicOrPartition.code() {
-                        check(row.error_code, None, || {
-                            format!("cannot describe {topic} in {}", self.role)
-                        })?;
-                        return Err(Error::retriable(format!(
-                            "{} is creating {topic}",
-                            self.role
-                        )));
-                    }
-                }
-            }
-        }
-        self.offsets(&places, Edge::HighWatermark).await?;
-        let brokers = BTreeSet::from_iter(
-            places
-                .iter()
-                .filter_map(|place| Some(self.leader(place)?.broker)),
-        );
-        let mut responses = Vec::new();
-        for broker in brokers {
-            responses.push(self.call(Some(broker), request, None).await?);
-        }
-        self.offsets(&places, Edge::HighWatermark).await?;
-        Ok(responses)
-    }
-
     /// Returns all selected groups, or an error if the listing could be incomplete.
     pub async fn list_groups(
         &mut self,
@@ -107,7 +60,9 @@ impl Cluster {
             )));
         }
         for response in self
-            .ask_coordinators(OFFSETS_TOPIC, &ListGroupsRequest::default())
+            .ask_coordinators(OFFSETS_TOPIC, &ListGroupsRequest::default(), |response| {
+                response.groups.is_empty()
+            })
             .await?
         {
             check(response.error_code, None, || {

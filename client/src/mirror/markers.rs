@@ -11,8 +11,9 @@ use highwater_core::mirror::COPIED_PRODUCER;
 use highwater_core::records::{Header, Marker};
 use highwater_core::{Offset, Wall};
 
-use super::cluster::{Cluster, Edge, Fetched, Place};
+use super::cluster::{Cluster, Edge, Place};
 use super::error::{Error, Result};
+use super::fetch::Fetched;
 use super::source::{Position, headers};
 
 /// An offset for each producer id.

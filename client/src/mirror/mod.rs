@@ -13,9 +13,13 @@ mod configs;
 mod copier;
 mod cut;
 mod destination;
+mod durability;
 mod error;
+mod fetch;
 mod groups;
+mod listing;
 mod markers;
+mod pace;
 mod promote;
 mod quiet;
 mod records;
@@ -31,10 +35,12 @@ pub use cluster::{Cluster, Edge, Offsets, Place};
 pub use compare::Comparison;
 pub use configs::{Configs, TopicConfigs};
 pub use copier::run;
-pub use cut::Cut;
+pub use cut::{Cut, PendingCut};
 pub use destination::Append;
+pub use durability::{Capacity, Durability, Overrides};
 pub use error::{Error, Kind, Result};
 pub use groups::{GroupOffsets, Groups};
+pub use pace::Pace;
 pub use promote::Promotion;
 pub use source::{Chunk, Position, headers};
 pub use status::{Lag, PartitionStatus, TopicStatus};
@@ -44,6 +50,9 @@ use crate::Config;
 
 /// Selects topics or groups by their names in the source.
 pub type Filter = Arc<dyn Fn(&str) -> bool + Send + Sync>;
+
+/// Receives progress and problems, as sentences for the operator.
+pub type Report = Arc<dyn Fn(&str) + Send + Sync>;
 
 /// What to copy, from where and to where.
 #[derive(Clone)]
@@ -55,14 +64,14 @@ pub struct Options {
     pub groups: Option<Filter>,
     /// Precedes the names of topics and groups in the destination.
     pub prefix: String,
-    /// The replication factor of new mirrors, or -1 for the destination's default.
-    pub replicas: i16,
+    /// For new mirrors.
+    pub durability: Overrides,
     /// The time between cuts, and between searches for new topics.
     pub interval: Duration,
     /// The limit on the bytes of one round of fetches. Each leader may exceed it by one batch.
     pub fetch_bytes: i32,
-    /// Receives progress and problems, as sentences for the operator.
-    pub report: Arc<dyn Fn(&str) + Send + Sync>,
+    pub pace: Pace,
+    pub report: Report,
 }
 
 /// Connections to both clusters.
@@ -77,7 +86,11 @@ impl Mirror {
         let mut source = Cluster::new(&options.source, "the source", "")?;
         let mut destination =
             Cluster::new(&options.destination, "the destination", &options.prefix)?;
-        (source.fetch_bytes, destination.fetch_bytes) = (options.fetch_bytes, options.fetch_bytes);
+        for cluster in [&mut source, &mut destination] {
+            cluster.window = pace::Window::new(options.fetch_bytes);
+            cluster.report = options.report.clone();
+        }
+        source.pace = options.pace.clone();
         Ok(Self {
             source,
             destination,

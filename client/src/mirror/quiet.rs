@@ -68,6 +68,19 @@ impl Cluster {
 
     /// Returns all transactions that have markers to write, or an error if the listing could be incomplete.
     pub async fn open_transactions(&mut self) -> Result<Vec<TransactionState>> {
+        let mut open = Vec::new();
+        for id in self.list_transactions(&UNFINISHED).await? {
+            open.extend(self.unfinished(&id).await?);
+        }
+        Ok(open)
+    }
+
+    /// Returns the IDs of the transactions that are committed, and whose markers are still being written.
+    pub async fn committing_transactions(&mut self) -> Result<BTreeSet<Str>> {
+        self.list_transactions(&["PrepareCommit"]).await
+    }
+
+    async fn list_transactions(&mut self, wanted: &[&str]) -> Result<BTreeSet<Str>> {
         // Only a right for all ids covers this one.
         let request = DescribeTransactionsRequest {
             transactional_ids: vec!["?any".into()],
@@ -83,19 +96,27 @@ impl Cluster {
             )));
         }
         let request = ListTransactionsRequest {
-            state_filters: UNFINISHED.map(Str::from).into(),
+            state_filters: wanted.iter().copied().map(Str::from).collect(),
             ..Default::default()
         };
-        let mut open = Vec::new();
-        for response in self.ask_coordinators(TRANSACTIONS_TOPIC, &request).await? {
+        let mut ids = BTreeSet::new();
+        for response in self
+            .ask_coordinators(TRANSACTIONS_TOPIC, &request, |response| {
+                response.transaction_states.is_empty()
+            })
+            .await?
+        {
             check(response.error_code, None, || {
                 format!("the transactions of {}", self.role)
             })?;
-            for listed in response.transaction_states {
-                open.extend(self.unfinished(&listed.transactional_id).await?);
-            }
+            ids.extend(
+                response
+                    .transaction_states
+                    .into_iter()
+                    .map(|listed| listed.transactional_id),
+            );
         }
-        Ok(open)
+        Ok(ids)
     }
 
     /// Returns the log ends and the group offsets of these topics. They are a cut only if nothing is written.

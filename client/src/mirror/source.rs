@@ -12,11 +12,13 @@ use highwater_core::wire::generated::offset_for_leader_epoch_request::{
 };
 use highwater_core::{Epoch, ErrorCode, Offset, mutant};
 
-use super::cluster::{Cluster, Edge, Fetched, Named, Offsets, Place, Results, Row, by_topic};
+use super::cluster::{Cluster, Edge, Named, Offsets, Place, Results, Row, by_topic};
 use super::error::{Error, Result};
+use super::fetch::Fetched;
 use super::markers::abort;
 
-const PARTITION_BYTES: i32 = 4 << 20;
+/// The limit on a partition that is fetched a second time in one round, from its new log start.
+const RESTART_BYTES: i32 = 128 << 10;
 
 /// The position of the format version, which is the same in all message formats.
 const MAGIC_AT: usize = 16;
@@ -91,7 +93,7 @@ impl Cluster {
             .iter()
             .map(|(place, position)| (place.clone(), position.end))
             .collect();
-        let mut fetched = self.fetch(from, Edge::HighWatermark, PARTITION_BYTES).await;
+        let mut fetched = self.fetch_round(from).await;
         let is_outside = |result: &Result<Fetched>| {
             result
                 .as_ref()
@@ -119,7 +121,7 @@ impl Cluster {
                 Some(Err(error)) => _ = fetched.insert(place.clone(), Err(error)),
             }
         }
-        fetched.extend(self.fetch(from, Edge::HighWatermark, PARTITION_BYTES).await);
+        fetched.extend(self.fetch(from, Edge::HighWatermark, RESTART_BYTES).await);
         for (place, position) in rows {
             let limit = limits.get(&place).copied().unwrap_or(Offset::MAX);
             let chunk = match fetched.remove(&place).expect("each row has a result") {

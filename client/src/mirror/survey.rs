@@ -7,7 +7,7 @@ use highwater_core::wire::Str;
 
 use super::Mirror;
 use super::configs::{Changes, TOPICS_PER_REQUEST, TopicConfigs};
-use super::error::{Error, Result};
+use super::error::{Error, Kind, Result};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum State {
@@ -165,21 +165,53 @@ impl Mirror {
 
     /// Creates the missing mirrors.
     pub(super) async fn create_mirrors(&mut self, survey: &Survey) -> Result<()> {
-        let mut result = Ok(());
+        let (mut result, mut capacity) = (Ok(()), None);
         for topics in survey.topics(&State::Missing).chunks(TOPICS_PER_REQUEST) {
-            let mut new = Vec::new();
+            let mut by_replicas = BTreeMap::<_, Vec<_>>::new();
             for (name, configs) in self.source.configs(topics).await? {
+                if capacity.is_none() {
+                    match self.destination.capacity(&name).await {
+                        Ok(found) => capacity = Some(found),
+                        Err(error) if error.kind == Kind::Retriable => return Err(error),
+                        // An ACL may deny only this topic.
+                        Err(error) => result = Err(error),
+                    }
+                }
+                let Some(capacity) = &capacity else { continue };
+                let source = self.source.durability(&name, &configs);
+                let chosen = capacity.choose(Some(source), self.options.durability);
+                if let Some(reduction) = chosen.reduction_from(source) {
+                    self.report(format!("{name} gets {reduction}"));
+                }
                 let mut configs = configs.copied();
+                capacity.configure(chosen, &mut configs);
                 configs.extend(
                     self.source
                         .identity(&name)
                         .map(|identity| (SOURCE.to_owned(), identity)),
                 );
-                new.push((name.clone(), self.source.partition_count(&name), configs));
+                let partitions = self.source.partition_count(&name);
+                by_replicas
+                    .entry(chosen.replicas)
+                    .or_default()
+                    .push((name, partitions, configs));
             }
-            result = result.and(self.destination.create(&new, self.options.replicas).await);
+            for (replicas, new) in by_replicas {
+                result = result.and(self.destination.create(&new, replicas).await);
+            }
         }
         result
+    }
+
+    /// Returns a sentence for each of these topics that is less durable in the destination than in the source.
+    pub async fn reductions(&mut self, topics: &[Str]) -> Result<Vec<String>> {
+        let (copies, mut found) = (self.destination.configs(topics).await?, Vec::new());
+        for (name, configs) in self.source.configs(topics).await? {
+            let copy = self.destination.durability(&name, &copies[&name]);
+            let reduction = copy.reduction_from(self.source.durability(&name, &configs));
+            found.extend(reduction.map(|reduction| format!("{name} has {reduction}")));
+        }
+        Ok(found)
     }
 
     /// Gives each mirror its source's number of partitions and configs.

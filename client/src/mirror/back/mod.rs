@@ -53,6 +53,7 @@ pub struct WayBack {
 impl WayBack {
     pub async fn new(options: &Options) -> Result<Self> {
         let mut mirror = Mirror::new(options)?;
+        mirror.destination.pace = std::mem::take(&mut mirror.source.pace);
         mirror_retry!(
             mirror.destination.retry_timeout(),
             mirror.destination.refresh().await

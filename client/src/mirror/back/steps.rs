@@ -9,9 +9,10 @@ use highwater_core::records::Compression;
 use highwater_core::records::build::Producer;
 
 use crate::io::clock;
-use crate::mirror::cluster::{Fetched, Place};
+use crate::mirror::cluster::Place;
 use crate::mirror::compare::{decode, take_batch};
 use crate::mirror::error::Result;
+use crate::mirror::fetch::Fetched;
 
 /// The most steps of one partition in a round, so that one with many markers does not hold up the others for long.
 const MAX_STEPS: usize = 32;
