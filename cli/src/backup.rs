@@ -1,23 +1,35 @@
 //! `highwater backup` and `highwater restore`.
 
 mod archive;
+mod copy;
 mod create;
+mod cut;
+mod document;
+mod draft;
+mod index;
 mod manifest;
+mod meter;
+mod metrics;
+mod replay;
 pub(crate) mod restore;
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use futures_util::{StreamExt, stream};
+use highwater_client::mirror::Cluster;
+use highwater_client::mirror_retry;
 use serde_json::json;
 
-use crate::mirror::progress;
 use crate::out::{Failure, Out, warn};
 use crate::reach::Reach;
 use crate::{time, units};
 use archive::{Archive, CutName, Location, PARALLEL};
-use manifest::Extent;
+use manifest::{Extent, Manifest, total_len};
+use meter::{Meter, bytes_of};
+
+const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
@@ -32,7 +44,13 @@ enum Command {
     /// Add a cut to a backup: the records since the last one, with configs, group offsets, ACLs and quotas.
     Create(create::Create),
     /// List a backup's cuts.
-    List(Location),
+    List {
+        #[command(flatten)]
+        location: Location,
+        /// Only the cuts that have this topic, with its id and size in each.
+        #[arg(long, value_name = "NAME")]
+        topic: Option<String>,
+    },
     /// Show the offsets of a cut's partitions and groups.
     Describe {
         #[command(flatten)]
@@ -59,40 +77,22 @@ enum Command {
     },
 }
 
-/// Counts bytes, and prints the count every few seconds.
-struct Meter {
-    verb: &'static str,
-    bytes: u64,
-    printed: Instant,
-}
-
-impl Meter {
-    fn new(verb: &'static str) -> Self {
-        Self {
-            verb,
-            bytes: 0,
-            printed: Instant::now(),
-        }
-    }
-
-    fn add(&mut self, bytes: usize) {
-        self.bytes += bytes as u64;
-        if self.printed.elapsed() >= Duration::from_secs(5) {
-            self.printed = Instant::now();
-            progress(&format!(
-                "{} {}",
-                self.verb,
-                units::bytes(self.bytes.into())
-            ));
-        }
-    }
+/// Connects to the cluster. Once it has responded, the retries outlast a broker's restart, unless `--timeout` limits them.
+async fn connect(reach: &Reach, prefix: &str) -> Result<Cluster, Failure> {
+    let mut config = reach.config()?;
+    config.retry_timeout = reach.timeout_or(RETRY_TIMEOUT);
+    let mut cluster = Cluster::new(&config, "the cluster", prefix)?;
+    mirror_retry!(reach.timeout(), cluster.refresh().await)?;
+    Ok(cluster)
 }
 
 pub(crate) async fn backup(Arguments { command, reach }: Arguments) -> Result<(), Failure> {
     let out = &mut reach.out();
     let result = match command {
         Command::Create(command) => create::create(&reach, &command, out).await,
-        Command::List(location) => list(&location.open_existing()?, out).await,
+        Command::List { location, topic } => {
+            list(&location.open_existing()?, topic.as_deref(), out).await
+        }
         Command::Describe { location, cut } => describe(&location.open_existing()?, cut, out).await,
         Command::Verify { location, cut } => verify(&location.open_existing()?, cut, out).await,
         Command::Expire {
@@ -104,16 +104,36 @@ pub(crate) async fn backup(Arguments { command, reach }: Arguments) -> Result<()
     result.and(flushed)
 }
 
-async fn list(archive: &Archive, out: &mut Out) -> Result<(), Failure> {
+async fn list(archive: &Archive, topic: Option<&str>, out: &mut Out) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for cut in archive.select(None).await? {
-        rows.push(match archive.manifest(&cut).await {
-            Err(Failure::Said(why)) => json!({"cut": cut.number, "problem": why}),
-            manifest => manifest?.summary(cut.number),
-        });
+        let mut manifest = match archive.manifest(&cut).await {
+            Err(Failure::Said(why)) => {
+                rows.push(json!({"cut": cut.number, "problem": why}));
+                continue;
+            }
+            manifest => manifest?,
+        };
+        manifest
+            .topics
+            .retain(|name, _| topic.is_none_or(|topic| topic == name));
+        let mut row = manifest.summary(cut.number);
+        match topic.map(|name| manifest.topics.get(name)) {
+            Some(None) => continue,
+            Some(Some(topic)) => row["topic_id"] = topic.id.as_str().into(),
+            None => {}
+        }
+        rows.push(row);
     }
+    let subject = match topic {
+        Some(name) if rows.is_empty() => {
+            return Err(Failure::Said(format!("no cut has the topic {name}")));
+        }
+        Some(_) => "topic_id",
+        None => "topics",
+    };
     out.rows(
-        &["cut", "time", "topics", "groups", "bytes", "problem"],
+        &["cut", "time", subject, "groups", "bytes", "problem"],
         &rows,
     )
 }
@@ -148,30 +168,38 @@ async fn describe(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<
 /// Reads and checks a cut's extents, except those that are known to be `intact`.
 async fn read_cut(
     archive: &Archive,
-    cut: &CutName,
+    (cut, manifest): (&CutName, &Manifest),
     intact: &mut BTreeSet<Extent>,
     meter: &mut Meter,
 ) -> Result<(), Failure> {
-    let manifest = archive.manifest(cut).await?;
     let new = Vec::from_iter(
         manifest
             .extents()
             .filter(|extent| !intact.contains(*extent)),
     );
+    let (mut done, total) = (0, total_len(new.iter().copied()));
     let mut reads = stream::iter(new)
         .map(|extent| async move { (extent, archive.read(extent).await) })
         .buffered(PARALLEL);
     while let Some((extent, bytes)) = reads.next().await {
-        meter.add(bytes?.len());
+        done += bytes?.len() as u64;
+        meter.report(|| format!("cut {}: verified {}", cut.number, bytes_of(done, total)));
         intact.insert(extent.clone());
     }
     Ok(())
 }
 
 async fn verify(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<(), Failure> {
-    let (mut intact, mut meter, mut rows) = (BTreeSet::new(), Meter::new("verified"), Vec::new());
+    let (mut intact, mut meter, mut rows) = (BTreeSet::new(), Meter::new(), Vec::new());
+    let mut last_intact = None;
     for cut in archive.select(cut).await? {
-        let checked = read_cut(archive, &cut, &mut intact, &mut meter);
+        let checked = async {
+            let mut manifest = archive.manifest(&cut).await?;
+            index::load(archive, &mut manifest, last_intact.as_ref()).await?;
+            read_cut(archive, (&cut, &manifest), &mut intact, &mut meter).await?;
+            last_intact = Some(manifest);
+            Ok(())
+        };
         rows.push(match checked.await {
             Err(Failure::Said(why)) => json!({"cut": cut.number, "intact": false, "problem": why}),
             checked => json!({"cut": cut.number, "intact": checked.is_ok()}),
@@ -188,29 +216,33 @@ async fn expire(archive: &Archive, age: Duration, out: &mut Out) -> Result<(), F
     let cuts = archive.select(None).await?;
     let latest = cuts.last().map_or(0, |cut| cut.number);
     let limit = time::now().saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
-    let (mut expired, mut needed) = (Vec::new(), BTreeSet::new());
-    // An unreadable manifest ends the command, because any object may belong to it.
+    let (mut expired, mut needed, mut last_kept) = (Vec::new(), BTreeSet::new(), None);
+    // An unreadable manifest or index ends the command, because any object may belong to it.
     for cut in cuts {
-        let manifest = archive.manifest(&cut).await?;
+        let mut manifest = archive.manifest(&cut).await?;
+        if cut.number < latest && manifest.time_ms < limit {
+            expired.push(cut);
+            continue;
+        }
+        let earlier = last_kept.as_ref().filter(|_| cut.number < latest);
+        needed.extend(index::load(archive, &mut manifest, earlier).await?);
+        needed.extend(manifest.extents().map(|extent| extent.object.to_string()));
         // Otherwise an expired cut may be the last one that can be restored.
         if cut.number == latest {
             archive.check_present(&manifest).await?;
             if !expired.is_empty() {
                 read_cut(
                     archive,
-                    &cut,
+                    (&cut, &manifest),
                     &mut BTreeSet::new(),
-                    &mut Meter::new("verified"),
+                    &mut Meter::new(),
                 )
                 .await?;
             }
         }
-        match cut.number < latest && manifest.time_ms < limit {
-            true => expired.push(cut),
-            false => needed.extend(manifest.extents().map(|extent| extent.object.clone())),
-        }
+        last_kept = Some(manifest);
     }
-    let bytes = archive.delete(&expired, &needed, latest).await?;
+    let bytes = archive.expire(&expired, &needed, latest).await?;
     let numbers = Vec::from_iter(expired.iter().map(|cut| cut.number));
     out.say(
         &format!(

@@ -97,7 +97,11 @@ impl Reach {
     }
 
     pub(crate) fn timeout(&self) -> Duration {
-        self.patience.unwrap_or(DEFAULT_TIMEOUT)
+        self.timeout_or(DEFAULT_TIMEOUT)
+    }
+
+    pub(crate) fn timeout_or(&self, default: Duration) -> Duration {
+        self.patience.unwrap_or(default)
     }
 
     /// Returns the settings for the library's producer and consumer.

@@ -1,4 +1,4 @@
-//! A backup's objects: `cuts/NAME` for each manifest, and `records/NAME/N` for the batches that its run has added.
+//! A backup's objects. `docs/internals/backup.md` describes their keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -8,12 +8,14 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::Args;
+use futures_util::{StreamExt, stream};
 use highwater::Properties;
 use highwater_core::records::crc;
-use highwater_io_real::entropy;
 use highwater_io_real::store::{Entry, Store};
+use highwater_io_real::{entropy, process};
 
-use super::manifest::{Extent, Manifest};
+use super::document::Document;
+use super::manifest::{Extent, Manifest, total_len};
 use crate::out::Failure;
 
 /// The requests to the store that run at a time.
@@ -21,6 +23,8 @@ pub(super) const PARALLEL: usize = 8;
 
 const CUTS: &str = "cuts/";
 const RECORDS: &str = "records/";
+pub(super) const INDEXES: &str = "indexes/";
+pub(super) const CHECKPOINTS: &str = "checkpoints/";
 
 #[derive(Args, Debug)]
 pub(super) struct Location {
@@ -35,8 +39,23 @@ fn failure(subject: impl Display, why: impl Display) -> Failure {
     Failure::Said(format!("{subject}: {why}"))
 }
 
+/// Recognises `KEY:SECRET@bucket`, where the secret may have a slash, and a query such as a signature.
+fn has_credentials(location: &str) -> bool {
+    location.split_once("://").is_some_and(|(scheme, rest)| {
+        let authority = rest.split('/').next().unwrap_or_default();
+        authority.contains([':', '@'])
+            || scheme != "file"
+                && rest
+                    .split_once('?')
+                    .is_some_and(|(_, query)| query.contains('='))
+    })
+}
+
 impl Location {
     pub(super) fn open(&self) -> Result<Archive, Failure> {
+        if has_credentials(&self.location) {
+            return Err(Failure::Said("the location must have the form s3://bucket/prefix: put the endpoint and the credentials into the file of --store-config".to_owned()));
+        }
         let failed = |why: &dyn Display| failure(&self.location, why);
         let url = match self.location.contains("://") {
             true => self.location.clone(),
@@ -49,6 +68,7 @@ impl Location {
         };
         if let Some(path) = url.strip_prefix("file://") {
             // Other users must not read the records, as in a data directory.
+            process::hide_new_files_from_others();
             DirBuilder::new()
                 .recursive(true)
                 .mode(0o750)
@@ -124,6 +144,35 @@ impl CutName {
     pub(super) fn object_key(&self, index: u64) -> String {
         format!("{RECORDS}{}/{index}", self.text)
     }
+
+    /// Returns the name of an index or a checkpoint. The random part comes last, so that a resumed run's names sort later.
+    pub(super) fn step_name(&self, sequence: u64) -> String {
+        self.text.replacen('-', &format!("-{sequence:08}-"), 1)
+    }
+}
+
+/// An index or a checkpoint.
+pub(super) struct Step {
+    pub(super) key: String,
+    pub(super) cut: u64,
+    pub(super) sequence: u64,
+}
+
+impl Step {
+    fn parse(Entry { key, .. }: Entry) -> Option<Self> {
+        match Vec::from_iter(key.split(['/', '-']))[..] {
+            [_, cut, sequence, random]
+                if (cut.len(), sequence.len(), random.len()) == (10, 8, 16) =>
+            {
+                Some(Self {
+                    cut: cut.parse().ok()?,
+                    sequence: sequence.parse().ok()?,
+                    key,
+                })
+            }
+            _ => None,
+        }
+    }
 }
 
 pub(super) struct Archive {
@@ -132,15 +181,24 @@ pub(super) struct Archive {
 }
 
 impl Archive {
-    fn failure(&self, key: &str, why: impl Display) -> Failure {
+    pub(super) fn failure(&self, key: &str, why: impl Display) -> Failure {
         failure(format_args!("{}/{key}", self.name), why)
     }
 
-    async fn list(&self, directory: &str) -> Result<Vec<Entry>, Failure> {
+    pub(super) async fn list(&self, directory: &str) -> Result<Vec<Entry>, Failure> {
         self.store
             .list(directory)
             .await
             .map_err(|error| self.failure(directory, error))
+    }
+
+    pub(super) async fn steps(&self, directory: &str) -> Result<Vec<Step>, Failure> {
+        Ok(self
+            .list(directory)
+            .await?
+            .into_iter()
+            .filter_map(Step::parse)
+            .collect())
     }
 
     /// Returns all cuts, the latest last.
@@ -193,10 +251,17 @@ impl Archive {
         read.await.map_err(|error| self.failure(key, error))
     }
 
+    pub(super) async fn document<D: Document>(&self, key: &str) -> Result<D, Failure> {
+        D::decode(&self.download(key, 0..u64::MAX).await?).map_err(|why| self.failure(key, why))
+    }
+
+    /// Returns a manifest, without the extents that are in indexes.
     pub(super) async fn manifest(&self, cut: &CutName) -> Result<Manifest, Failure> {
-        let key = cut.manifest_key();
-        Manifest::decode(&self.download(&key, 0..u64::MAX).await?)
-            .map_err(|why| self.failure(&key, why))
+        let mut manifest: Manifest = self.document(&cut.manifest_key()).await?;
+        for log in manifest.logs_mut().filter(|log| log.newest.is_none()) {
+            log.bytes = total_len(&log.extents);
+        }
+        Ok(manifest)
     }
 
     /// Returns an extent's batches, after checking them.
@@ -240,12 +305,14 @@ impl Archive {
                 .filter_map(|extent| Some(extent.object.rsplit_once('/')?.0)),
         );
         let mut sizes = BTreeMap::new();
-        for run in runs {
-            let objects = self.list(&format!("{run}/")).await?;
-            sizes.extend(objects.into_iter().map(|object| (object.key, object.len)));
+        let mut listings = stream::iter(runs)
+            .map(async |run| self.list(&format!("{run}/")).await)
+            .buffered(PARALLEL);
+        while let Some(objects) = listings.next().await {
+            sizes.extend(objects?.into_iter().map(|object| (object.key, object.len)));
         }
         let is_missing = |extent: &&Extent| {
-            sizes.get(&extent.object) < Some(&extent.position.saturating_add(extent.len.into()))
+            sizes.get(&*extent.object) < Some(&extent.position.saturating_add(extent.len.into()))
         };
         match manifest.extents().find(is_missing) {
             Some(extent) => Err(self.failure(
@@ -256,18 +323,29 @@ impl Archive {
         }
     }
 
-    /// Deletes manifests, and then the objects that are not `needed`. Returns their size. A run after cut `latest` may be in progress.
-    pub(super) async fn delete(
+    pub(super) async fn delete(&self, directory: &str, keys: &[String]) -> Result<(), Failure> {
+        self.store
+            .delete(keys)
+            .await
+            .map_err(|error| self.failure(directory, error))
+    }
+
+    /// Deletes manifests, and then the objects that are not `needed`. Returns the size of their records.
+    /// It spares the runs after cut `latest`, which may be in progress or be resumed.
+    pub(super) async fn expire(
         &self,
         cuts: &[CutName],
         needed: &BTreeSet<String>,
         latest: u64,
     ) -> Result<u64, Failure> {
         let manifests = Vec::from_iter(cuts.iter().map(CutName::manifest_key));
-        self.store
-            .delete(&manifests)
-            .await
-            .map_err(|error| self.failure(CUTS, error))?;
+        self.delete(CUTS, &manifests).await?;
+        for directory in [CHECKPOINTS, INDEXES] {
+            let steps = self.steps(directory).await?.into_iter();
+            let unused = steps.filter(|step| step.cut <= latest && !needed.contains(&step.key));
+            self.delete(directory, &Vec::from_iter(unused.map(|step| step.key)))
+                .await?;
+        }
         let mut bytes = 0;
         for run in self.list(RECORDS).await? {
             if CutName::parse(&run.key).is_some_and(|cut| cut.number <= latest) {
@@ -282,10 +360,7 @@ impl Archive {
                 } else {
                     unused.into_iter().map(|object| object.key).collect()
                 };
-                self.store
-                    .delete(&keys)
-                    .await
-                    .map_err(|error| self.failure(&run.key, error))?;
+                self.delete(&run.key, &keys).await?;
             }
         }
         Ok(bytes)

@@ -1,22 +1,18 @@
 //! The manifest of a cut. It is stored data: every later release must read each released version.
-//!
-//! The first line is `highwater-backup VERSION CRC`, with the CRC-32C of the JSON document that follows it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
-use highwater_client::mirror::{Configs, Place};
+use highwater_client::mirror::{Configs, Durability, Place};
 use highwater_core::Offset;
-use highwater_core::records::crc;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
 
+use super::document::Document;
 use crate::mirror::access::{Acl, Quota};
 use crate::time;
 
-const MAGIC: &str = "highwater-backup";
-const VERSION: &str = "1";
-
-/// All that a restore needs, without reference to another manifest.
+/// With its indexes, all that a restore needs. It refers to no other manifest.
 #[derive(Default, Debug, Serialize, Deserialize)]
 pub(super) struct Manifest {
     pub(super) cluster_id: String,
@@ -27,6 +23,20 @@ pub(super) struct Manifest {
     pub(super) acls: Option<BTreeSet<Acl>>,
     pub(super) quotas: Option<Vec<Quota>>,
     pub(super) warnings: BTreeSet<String>,
+    /// Set in a checkpoint.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unfinished: Option<Unfinished>,
+}
+
+impl Document for Manifest {
+    const KIND: &str = "manifest";
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Unfinished {
+    /// The name of the previous cut.
+    pub(super) after: Option<String>,
+    pub(super) is_full: bool,
 }
 
 #[derive(Default, Debug, Serialize, Deserialize)]
@@ -35,6 +45,9 @@ pub(super) struct Topic {
     pub(super) configs: Configs,
     /// The topic's own configs that describe replicas and disks, or that Highwater lacks.
     pub(super) other_configs: Configs,
+    /// Format 1 has neither of these.
+    pub(super) replicas: Option<i16>,
+    pub(super) min_insync_replicas: Option<i16>,
     pub(super) partitions: Vec<Log>,
 }
 
@@ -50,15 +63,40 @@ pub(super) struct Log {
     pub(super) open: BTreeMap<i64, Offset>,
     /// The size of the last full copy.
     pub(super) full_bytes: u64,
+    /// Set while the partition is being copied from its start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) full_copy: Option<FullCopy>,
+    /// The size of all extents.
+    #[serde(default)]
+    pub(super) bytes: u64,
+    pub(super) newest: Option<Link>,
+    /// Format 1 stores them here. For format 2, `index::load` reads them.
+    #[serde(default, skip_serializing)]
     pub(super) extents: Vec<Extent>,
     /// Each group's committed offset and metadata.
     pub(super) groups: BTreeMap<String, (Offset, String)>,
 }
 
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct FullCopy {
+    /// The records below this offset are in an earlier copy, or were deleted before the backup's first run.
+    pub(super) expected_from: Offset,
+    /// The time and the leader epoch of the first fetch.
+    pub(super) began: Option<(i64, Option<i32>)>,
+}
+
+/// Names the index that has a partition's extents up to offset `end`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Link {
+    pub(super) index: String,
+    pub(super) end: Offset,
+}
+
 /// A range of an object, with whole record batches of one partition.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize)]
 pub(super) struct Extent {
-    pub(super) object: String,
+    #[serde(deserialize_with = "shared")]
+    pub(super) object: Rc<str>,
     pub(super) position: u64,
     pub(super) len: u32,
     /// The CRC-32C of the range. A batch's own does not cover its offset.
@@ -67,36 +105,73 @@ pub(super) struct Extent {
     pub(super) end: Offset,
 }
 
+fn shared<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Rc<str>, D::Error> {
+    String::deserialize(deserializer).map(Rc::from)
+}
+
+pub(super) fn total_len<'a>(extents: impl IntoIterator<Item = &'a Extent>) -> u64 {
+    extents
+        .into_iter()
+        .map(|extent| u64::from(extent.len))
+        .sum()
+}
+
 impl Log {
-    pub(super) fn bytes(&self) -> u64 {
-        self.extents
-            .iter()
-            .map(|extent| u64::from(extent.len))
-            .sum()
+    /// Returns the empty log with which a full copy begins.
+    pub(super) fn new(expected_from: Offset) -> Self {
+        Self {
+            full_bytes: u64::MAX,
+            full_copy: Some(FullCopy {
+                expected_from,
+                began: None,
+            }),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn restart(&mut self) {
+        *self = Self::new(self.expected_from());
+    }
+
+    /// Returns the first offset whose deletion in the cluster would leave its record uncopied.
+    pub(super) fn expected_from(&self) -> Offset {
+        self.full_copy
+            .map_or(self.end, |copy| copy.expected_from.max(self.end))
+    }
+
+    /// Advances the log start, and drops the extents below it.
+    pub(super) fn advance_start(&mut self, start: Offset) {
+        self.start = self.start.max(start).min(self.end);
+        let deleted = self
+            .extents
+            .partition_point(|extent| extent.end <= self.start);
+        self.bytes = self
+            .bytes
+            .saturating_sub(total_len(&self.extents[..deleted]));
+        self.extents.drain(..deleted);
+    }
+}
+
+impl Topic {
+    pub(super) fn durability(&self) -> Option<Durability> {
+        Some(Durability {
+            replicas: self.replicas?,
+            min_isr: self.min_insync_replicas?,
+        })
+    }
+
+    pub(super) fn has_policy(&self, policy: &str) -> bool {
+        self.configs
+            .get("cleanup.policy")
+            .is_some_and(|list| list.contains(policy))
     }
 }
 
 impl Manifest {
-    pub(super) fn encode(&self) -> Vec<u8> {
-        let json = serde_json::to_string(self).expect("all keys are strings or numbers");
-        format!("{MAGIC} {VERSION} {:08x}\n{json}", crc(json.as_bytes())).into()
-    }
-
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, String> {
-        let (head, json) = str::from_utf8(bytes)
-            .ok()
-            .and_then(|text| text.split_once('\n'))
-            .unwrap_or_default();
-        match Vec::from_iter(head.split(' '))[..] {
-            [MAGIC, VERSION, sum] if sum == format!("{:08x}", crc(json.as_bytes())) => {
-                serde_json::from_str(json)
-                    .map_err(|error| format!("the manifest is malformed: {error}"))
-            }
-            [MAGIC, version, ..] if version != VERSION => Err(format!(
-                "the manifest has format {version}, which needs a later release of Highwater"
-            )),
-            _ => Err("the manifest is corrupt".to_owned()),
-        }
+    pub(super) fn logs_mut(&mut self) -> impl Iterator<Item = &mut Log> {
+        self.topics
+            .values_mut()
+            .flat_map(|topic| &mut topic.partitions)
     }
 
     pub(super) fn logs(&self) -> impl Iterator<Item = (Place, &Log)> {
@@ -117,7 +192,7 @@ impl Manifest {
             "time": time::moment(self.time_ms),
             "topics": self.topics.len(),
             "groups": BTreeSet::from_iter(self.logs().flat_map(|(_, log)| log.groups.keys())).len(),
-            "bytes": self.logs().map(|(_, log)| log.bytes()).sum::<u64>(),
+            "bytes": self.logs().map(|(_, log)| log.bytes).sum::<u64>(),
             "warnings": self.warnings,
         })
     }
@@ -140,7 +215,7 @@ mod tests {
             );
         }
         assert!(
-            Manifest::decode(b"highwater-backup 2\n")
+            Manifest::decode(b"highwater-backup 3\n")
                 .unwrap_err()
                 .contains("later release")
         );

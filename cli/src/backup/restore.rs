@@ -2,31 +2,30 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use clap::Args;
-use futures_util::{StreamExt, TryStreamExt, stream};
-use highwater_client::mirror::{Append, Cluster, Error, Groups, Offsets, Place, headers};
+use highwater_client::mirror::{Cluster, Error, Groups, Overrides, Place};
 use highwater_client::mirror_retry;
+use highwater_core::ErrorCode;
 use highwater_core::mirror::{BACKUP_SOURCE, SOURCE};
-use highwater_core::records::build::hole;
 use highwater_core::wire::Str;
-use highwater_core::{ErrorCode, Offset};
 
-use super::Meter;
-use super::archive::{Archive, Location, PARALLEL};
-use super::manifest::{Extent, Log, Manifest};
+use super::archive::{Archive, Location};
+use super::manifest::{Log, Manifest};
+use super::meter::Meter;
+use super::replay::replay;
+use super::{connect, index};
 use crate::configs::pair;
-use crate::mirror::access;
 use crate::mirror::selection::Selection;
+use crate::mirror::{Replication, access};
 use crate::ops::configs::Pair;
 use crate::out::{Failure, warn};
 use crate::reach::Reach;
 use crate::time;
 
-const ROUND_BYTES: u64 = 8 << 20;
+const MIN_ISR: &str = "min.insync.replicas";
 
 /// The configs about replicas that any cluster can have.
-const RESTORED_TOO: [&str; 2] = ["min.insync.replicas", "unclean.leader.election.enable"];
+const RESTORED_TOO: [&str; 2] = [MIN_ISR, "unclean.leader.election.enable"];
 
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
@@ -43,9 +42,11 @@ pub(crate) struct Restore {
     /// Put this before the name of each topic and group, to restore beside the originals.
     #[arg(long, value_name = "TEXT")]
     prefix: Option<String>,
-    /// Replication factor [default: the broker's default.replication.factor].
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
-    replicas: Option<i16>,
+    /// Restore a topic under another name. Its groups keep their names. Can be repeated.
+    #[arg(long, value_name = "OLD=NEW", value_parser = pair, conflicts_with = "prefix")]
+    rename: Vec<Pair>,
+    #[command(flatten)]
+    replication: Replication,
     /// A topic config that replaces the backup's, such as retention.ms=-1. Can be repeated.
     #[arg(long, short, value_name = "NAME=VALUE", value_parser = pair)]
     config: Vec<Pair>,
@@ -62,20 +63,23 @@ pub(crate) struct Restore {
 pub(crate) async fn restore(command: Restore) -> Result<(), Failure> {
     let archive = command.location.open_existing()?;
     let (cut, mut manifest) = archive.choose(command.cut, command.at).await?;
+    check_selection(&archive, &command.selection, cut.number, &manifest).await?;
     select(&command, &mut manifest)?;
-    let cluster = &mut Cluster::new(
-        &command.reach.config()?,
-        "the cluster",
+    index::load(&archive, &mut manifest, None).await?;
+    name_mirrors(&command.rename, &cut.text, &mut manifest)?;
+    let cluster = &mut connect(
+        &command.reach,
         command.prefix.as_deref().unwrap_or_default(),
-    )?;
-    let (timeout, source) = (
-        cluster.retry_timeout(),
-        format!("{BACKUP_SOURCE}{}", cut.text),
-    );
-    mirror_retry!(
-        timeout,
-        create_mirrors(cluster, &manifest, &source, command.replicas.unwrap_or(-1)).await
-    )?;
+    )
+    .await?;
+    let timeout = cluster.retry_timeout();
+    let mut overrides = command.replication.overrides();
+    if let Some((_, value)) = command.config.iter().rfind(|(name, _)| name == MIN_ISR) {
+        overrides.min_isr = value.parse().ok();
+    }
+    let reductions = mirror_retry!(timeout, create_mirrors(cluster, &manifest, overrides).await)?;
+    reductions.iter().for_each(|text| warn(text));
+    manifest.warnings.extend(reductions);
     // An interrupted restore may have created the topics without these.
     let configs = Vec::from_iter(
         command
@@ -136,13 +140,44 @@ pub(crate) async fn restore(command: Restore) -> Result<(), Failure> {
     out.flush()
 }
 
+/// Fails if the cut has no selected topic, and names the last cut that has one.
+async fn check_selection(
+    archive: &Archive,
+    selection: &Selection,
+    number: u64,
+    manifest: &Manifest,
+) -> Result<(), Failure> {
+    let is_selected = selection.topics();
+    let names = Vec::from_iter(manifest.topics.keys().map(String::as_str));
+    if names.iter().any(|name| is_selected(name)) {
+        for text in selection.unmatched(&names) {
+            warn(&format!(
+                "{text} of cut {number}; see `highwater backup list --topic`"
+            ));
+        }
+        return Ok(());
+    }
+    let (mut why, mut meter) = ("no topic of this cut matches".to_owned(), Meter::new());
+    for cut in archive.cuts().await?.iter().rev() {
+        meter.report(|| format!("{why}; searching cut {}", cut.number));
+        if let Ok(other) = archive.manifest(cut).await
+            && let Some(name) = other.topics.keys().find(|name| is_selected(name))
+        {
+            why += &format!(
+                ": --cut {} of {} is the last that has {name}",
+                cut.number,
+                time::moment(other.time_ms)
+            );
+            break;
+        }
+    }
+    Err(Failure::Said(why))
+}
+
 /// Reduces the manifest to what is to be restored, and warns of what is left out.
 fn select(command: &Restore, manifest: &mut Manifest) -> Result<(), Failure> {
     let (topics, groups) = (command.selection.topics(), command.selection.groups());
     manifest.topics.retain(|name, _| topics(name));
-    if manifest.topics.is_empty() {
-        return Err(Failure::Said("no topic of this cut matches".to_owned()));
-    }
     for (what, is_wanted, count) in [
         (
             "acls",
@@ -164,6 +199,9 @@ fn select(command: &Restore, manifest: &mut Manifest) -> Result<(), Failure> {
             Some(1..) if what == "acls" && command.prefix.is_some() => warn(
                 "the original topics' ACLs do not cover the prefixed names, which need their own",
             ),
+            Some(1..) if what == "acls" && !command.rename.is_empty() => {
+                warn("the original topics' ACLs do not cover the new names, which need their own")
+            }
             Some(1..) if !is_wanted => warn(&format!(
                 "the backup has {what}, which are restored only with --{what}"
             )),
@@ -190,11 +228,7 @@ fn select(command: &Restore, manifest: &mut Manifest) -> Result<(), Failure> {
             .configs
             .get("retention.ms")
             .and_then(|ms| ms.parse::<i64>().ok());
-        let deletes = topic
-            .configs
-            .get("cleanup.policy")
-            .is_some_and(|policy| policy.contains("delete"));
-        if deletes
+        if topic.has_policy("delete")
             && retention
                 .is_some_and(|ms| (0..time::now().saturating_sub(manifest.time_ms)).contains(&ms))
         {
@@ -211,118 +245,116 @@ fn select(command: &Restore, manifest: &mut Manifest) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Succeeds once every topic exists as a mirror of this cut.
+/// Gives the topics their new names, and the `mirror.source` by which an interrupted restore recognises them.
+fn name_mirrors(renames: &[Pair], cut: &str, manifest: &mut Manifest) -> Result<(), Failure> {
+    let mut named = Vec::new();
+    for (old, new) in renames {
+        let topic = manifest.topics.remove(old).ok_or_else(|| {
+            Failure::Said(format!(
+                "--rename: {old} is not among the selected topics of this cut, or is renamed twice"
+            ))
+        })?;
+        named.push((new.clone(), format!("{cut}/{old}"), topic));
+    }
+    let others = std::mem::take(&mut manifest.topics).into_iter();
+    named.extend(others.map(|(name, topic)| (name, cut.to_owned(), topic)));
+    for (name, source, mut topic) in named {
+        topic
+            .configs
+            .insert(SOURCE.to_owned(), format!("{BACKUP_SOURCE}{source}"));
+        if manifest.topics.insert(name.clone(), topic).is_some() {
+            return Err(Failure::Said(format!(
+                "--rename: two topics would have the name {name}"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Succeeds once every topic exists as a mirror of this cut. Returns warnings about those that may be less durable than their originals.
 async fn create_mirrors(
     cluster: &mut Cluster,
     manifest: &Manifest,
-    source: &str,
-    replicas: i16,
-) -> Result<(), Error> {
+    overrides: Overrides,
+) -> Result<Vec<String>, Error> {
     cluster.refresh().await?;
     let names = manifest.topics.keys().map(|name| Str::from(name.as_str()));
     let (present, missing): (Vec<_>, Vec<_>) =
         names.partition(|name| cluster.topics.contains_key(name));
-    if let Some((name, _)) = cluster
-        .configs(&present)
-        .await?
-        .iter()
-        .find(|(_, configs)| configs.get(SOURCE) != Some(source))
-    {
-        return Err(Error::fatal(format!(
-            "the topic for {name} exists already: exclude it if it is restored, or else delete it or use another --prefix"
-        )));
-    }
-    let new = Vec::from_iter(missing.iter().map(|name| {
+    let mut warnings = Vec::new();
+    for (name, configs) in cluster.configs(&present).await? {
         let topic = &manifest.topics[name.as_str()];
-        let mut configs = topic.configs.clone();
-        configs.insert(SOURCE.to_owned(), source.to_owned());
-        (name.clone(), topic.partitions.len(), configs)
-    }));
-    cluster.create(&new, replicas).await?;
-    missing.first().map_or(Ok(()), |name| {
-        Err(Error::retriable(format!(
-            "the cluster does not list {name} yet"
-        )))
-    })
-}
-
-fn next_extent(log: &Log, end: Offset) -> Option<&Extent> {
-    log.extents
-        .get(log.extents.partition_point(|extent| extent.end <= end))
-}
-
-/// Returns the next batches for a mirror that ends at `end`.
-async fn next_batches(archive: &Archive, log: &Log, end: Offset) -> Result<Bytes, Failure> {
-    let malformed = || Failure::Said(format!("the manifest lists no records after offset {end}"));
-    let Some(extent) = next_extent(log, end) else {
-        // All records were deleted, and only the offsets remain.
-        return (log.start == log.end)
-            .then(|| hole(log.end - 1, log.end - 1, -1).bytes().clone())
-            .ok_or_else(malformed);
-    };
-    let bytes = archive.read(extent).await?;
-    let restored = headers(&bytes)
-        .take_while(|(header, _)| header.base_offset < end)
-        .map(|(_, bytes)| bytes.len());
-    Some(bytes.slice(restored.sum::<usize>()..))
-        .filter(|rest| !rest.is_empty())
-        .ok_or_else(malformed)
-}
-
-async fn replay(
-    cluster: &mut Cluster,
-    archive: &Archive,
-    logs: &BTreeMap<Place, &Log>,
-) -> Result<(), Failure> {
-    let (mut unknown, mut ends) = (Vec::from_iter(logs.keys().cloned()), Offsets::new());
-    let (mut meter, mut deadline) = (Meter::new("restored"), None);
-    while !(unknown.is_empty() && ends.is_empty()) {
-        let (mut round, mut bytes) = (Vec::new(), 0);
-        while bytes < ROUND_BYTES
-            && let Some((place, end)) = ends.pop_first()
-        {
-            bytes += next_extent(logs[&place], end).map_or(0, |extent| u64::from(extent.len));
-            round.push((place, end));
-        }
-        let reads = stream::iter(round).map(|(place, expected_end)| async move {
-            let batches = next_batches(archive, logs[&place], expected_end).await?;
-            Ok::<_, Failure>((
-                place,
-                Append {
-                    expected_end,
-                    start: 0,
-                    batches,
-                },
-            ))
-        });
-        let mut results = cluster
-            .append(reads.buffered(PARALLEL).try_collect().await?)
-            .await;
-        meter.add(bytes as usize);
-        deadline.take_if(|_| results.values().any(Result::is_ok));
-        results.extend(cluster.probe(&std::mem::take(&mut unknown)).await);
-        let mut failure = None;
-        for (place, result) in results {
-            match result {
-                Ok(log) if log.end_offset >= logs[&place].end => {}
-                Ok(log) => _ = ends.insert(place, log.end_offset),
-                Err(error) => {
-                    // An earlier attempt has been appended after all.
-                    failure = Some(error)
-                        .filter(|error| !error.is(ErrorCode::OffsetOutOfRange))
-                        .or(failure);
-                    unknown.push(place);
-                }
+        match configs.get(SOURCE) {
+            Some(source) if source == topic.configs[SOURCE] => {}
+            Some(source) if source.starts_with(BACKUP_SOURCE) => {
+                return Err(Error::fatal(format!(
+                    "the topic for {name} exists already, from an unfinished restore of {source}: continue that with its --cut, or use another name"
+                )));
+            }
+            _ => {
+                return Err(Error::fatal(format!(
+                    "the topic for {name} exists already: leave it out with --exclude-topics, or restore beside it with --rename or --prefix"
+                )));
             }
         }
-        if let Some(error) = failure {
-            error
-                .back_off(&mut deadline, cluster.retry_timeout())
-                .await?;
-            mirror_retry!(cluster.retry_timeout(), cluster.refresh().await)?;
-        }
+        let restored = cluster.durability(&name, &configs);
+        let reduction = match topic.durability() {
+            Some(original) => restored.reduction_from(original),
+            None => overrides.replicas.is_none().then(|| {
+                format!(
+                    "{restored}, because this cut has no replica counts and --replicas is not given"
+                )
+            }),
+        };
+        warnings.extend(reduction.map(|text| format!("{name} is restored with {text}")));
     }
-    Ok(())
+    let Some(first) = missing.first() else {
+        return Ok(warnings);
+    };
+    let (capacity, mut by_replicas) =
+        (cluster.capacity(first).await?, BTreeMap::<_, Vec<_>>::new());
+    for name in &missing {
+        let topic = &manifest.topics[name.as_str()];
+        let (mut configs, mut chosen) = (
+            topic.configs.clone(),
+            capacity.choose(topic.durability(), overrides),
+        );
+        if let Some(own) = configs.get_mut(MIN_ISR) {
+            // Format 1 has only this config, which is then restored as it is.
+            if topic.durability().is_none() && overrides.min_isr.is_none() {
+                chosen.min_isr = own.parse().unwrap_or(chosen.min_isr);
+            }
+            *own = chosen.min_isr.to_string();
+        }
+        capacity.configure(chosen, &mut configs);
+        by_replicas.entry(chosen.replicas).or_default().push((
+            name.clone(),
+            topic.partitions.len(),
+            configs,
+        ));
+    }
+    for (replicas, topics) in by_replicas {
+        cluster
+            .create(&topics, replicas)
+            .await
+            .map_err(explain_kafka)?;
+    }
+    Err(Error::retriable(format!(
+        "the cluster does not list {first} yet"
+    )))
+}
+
+fn explain_kafka(error: Error) -> Error {
+    match error.is(ErrorCode::InvalidConfig)
+        && error
+            .to_string()
+            .contains(&format!("config name: {SOURCE}"))
+    {
+        true => Error::fatal(format!(
+            "only a Highwater cluster can be the target of a restore: {error}"
+        )),
+        false => error,
+    }
 }
 
 async fn commit_groups(cluster: &mut Cluster, logs: &BTreeMap<Place, &Log>) -> Result<(), Error> {
@@ -342,7 +374,7 @@ async fn commit_groups(cluster: &mut Cluster, logs: &BTreeMap<Place, &Log>) -> R
             .is_empty()
         {
             return Err(Error::fatal(format!(
-                "group {group} is in use: stop and delete it, or exclude it, and run the command again"
+                "group {group} is in use: stop its consumers, or leave it out with --exclude-groups, and run the command again"
             )));
         }
     }

@@ -1,0 +1,38 @@
+//! The framing of manifests, indexes and checkpoints. They are stored data: every later release must read each released version.
+//!
+//! The first line is `highwater-backup VERSION CRC`, with the CRC-32C of the JSON document that follows it.
+
+use highwater_core::records::crc;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+const MAGIC: &str = "highwater-backup";
+const VERSION: &str = "2";
+
+pub(super) trait Document: Serialize + DeserializeOwned {
+    /// Names the document in errors.
+    const KIND: &str;
+
+    fn encode(&self) -> Vec<u8> {
+        let json = serde_json::to_string(self).expect("all keys are strings or numbers");
+        format!("{MAGIC} {VERSION} {:08x}\n{json}", crc(json.as_bytes())).into()
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, String> {
+        let kind = Self::KIND;
+        let (head, json) = str::from_utf8(bytes)
+            .ok()
+            .and_then(|text| text.split_once('\n'))
+            .unwrap_or_default();
+        match Vec::from_iter(head.split(' '))[..] {
+            [MAGIC, version, ..] if !["1", VERSION].contains(&version) => Err(format!(
+                "the {kind} has format {version}, which needs a later release of Highwater"
+            )),
+            [MAGIC, _, sum] if sum == format!("{:08x}", crc(json.as_bytes())) => {
+                serde_json::from_str(json)
+                    .map_err(|error| format!("the {kind} is malformed: {error}"))
+            }
+            _ => Err(format!("the {kind} is corrupt")),
+        }
+    }
+}

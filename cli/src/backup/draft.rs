@@ -1,0 +1,247 @@
+//! The cut that a run is writing, and the checkpoints from which the next run resumes it.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use highwater_client::mirror::Place;
+use highwater_core::Offset;
+use highwater_core::records::crc;
+use highwater_core::wire::Str;
+
+use super::archive::{Archive, CHECKPOINTS, CutName, PARALLEL, Step};
+use super::document::Document;
+use super::index;
+use super::manifest::{Extent, Log, Manifest, Unfinished};
+use crate::mirror::progress;
+use crate::out::{Failure, warn};
+
+const BUFFER_BYTES: u64 = 16 << 20;
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A fast run copies this many times the size of a checkpoint before it writes the next.
+const CHECKPOINT_RATIO: u64 = 50;
+
+pub(super) struct Draft {
+    archive: Archive,
+    pub(super) name: CutName,
+    /// It begins as the previous cut's, or as a checkpoint.
+    pub(super) manifest: Manifest,
+    /// The id and the log ends of each topic in the previous cut of this cluster.
+    pub(super) previous_topics: Option<BTreeMap<String, (String, Vec<Offset>)>>,
+    pub(super) added_bytes: u64,
+    pub(super) is_resumed: bool,
+    previous: Option<CutName>,
+    /// The key and the bytes of each topic's next object. Topics share none, because their records expire at different times.
+    buffers: BTreeMap<Str, (Rc<str>, Vec<u8>)>,
+    objects: u64,
+    /// Numbers the indexes and checkpoints of all runs for this cut.
+    sequence: u64,
+    /// The keys of the checkpoints that the next one replaces.
+    checkpoints: Vec<String>,
+    checkpoint_len: u64,
+    /// When the last checkpoint was written, and `added_bytes` at that time.
+    saved: (Instant, u64),
+}
+
+impl Draft {
+    /// Continues the last checkpoint, or else the latest cut. If `is_full`, it continues only a checkpoint of another full run.
+    pub(super) async fn open(
+        archive: Archive,
+        cluster_id: &str,
+        is_full: bool,
+    ) -> Result<Self, Failure> {
+        let previous = archive.cuts().await?.pop();
+        let base = match &previous {
+            None => None,
+            Some(cut) => match archive.manifest(cut).await {
+                Ok(base) if base.cluster_id == cluster_id => Some(base),
+                _ if is_full => None,
+                other => {
+                    return Err(Failure::Said(format!(
+                        "this backup is of cluster {}, not of {cluster_id}: use another location, or --full",
+                        other?.cluster_id
+                    )));
+                }
+            },
+        };
+        let name = CutName::after(previous.as_ref());
+        let mut steps = archive.steps(CHECKPOINTS).await?;
+        steps.retain(|step| step.cut == name.number);
+        let unfinished = Unfinished {
+            after: previous.as_ref().map(|cut| cut.text.clone()),
+            is_full,
+        };
+        let mut draft = Self {
+            archive,
+            name,
+            manifest: Manifest {
+                cluster_id: cluster_id.to_owned(),
+                unfinished: Some(unfinished),
+                ..Manifest::default()
+            },
+            previous_topics: base.as_ref().map(|base| {
+                let topics = base.topics.iter().map(|(name, topic)| {
+                    let ends = topic.partitions.iter().map(|log| log.end);
+                    (name.clone(), (topic.id.clone(), ends.collect()))
+                });
+                topics.collect()
+            }),
+            added_bytes: 0,
+            is_resumed: false,
+            previous,
+            buffers: BTreeMap::new(),
+            objects: 0,
+            sequence: steps.last().map_or(0, |step| step.sequence),
+            checkpoints: steps.iter().map(|step| step.key.clone()).collect(),
+            checkpoint_len: 0,
+            saved: (Instant::now(), 0),
+        };
+        if let Some(step) = steps.last() {
+            match draft.resume(step).await {
+                Ok(true) => return Ok(draft),
+                Err(Failure::Said(why)) => {
+                    warn(&format!("cannot resume the unfinished run: {why}"))
+                }
+                _ => {}
+            }
+        }
+        if let Some(mut base) = base.filter(|_| !is_full) {
+            index::load(&draft.archive, &mut base, None).await?;
+            draft.archive.check_present(&base).await?;
+            (draft.manifest.topics, draft.manifest.time_ms) = (base.topics, base.time_ms);
+        }
+        Ok(draft)
+    }
+
+    /// Returns false if the checkpoint belongs to another kind of run.
+    async fn resume(&mut self, step: &Step) -> Result<bool, Failure> {
+        let mut saved: Manifest = self.archive.document(&step.key).await?;
+        let runs = saved
+            .unfinished
+            .as_ref()
+            .zip(self.manifest.unfinished.as_ref());
+        if saved.cluster_id != self.manifest.cluster_id
+            || !runs.is_some_and(|(saved, own)| {
+                saved.after == own.after && (saved.is_full || !own.is_full)
+            })
+        {
+            return Ok(false);
+        }
+        index::load(&self.archive, &mut saved, None).await?;
+        self.archive.check_present(&saved).await?;
+        progress(&format!("resuming cut {}", self.name.number));
+        (self.manifest, self.is_resumed) = (saved, true);
+        Ok(true)
+    }
+
+    pub(super) fn log(&mut self, place: &Place) -> &mut Log {
+        let topic = self.manifest.topics.get_mut(place.0.as_str());
+        &mut topic.expect("the topic was added").partitions[place.1 as usize]
+    }
+
+    /// Returns where a partition of the manifest ends in the previous cut, or 0.
+    pub(super) fn previous_end(&self, place: &Place) -> Offset {
+        let name = place.0.as_str();
+        let before = self.previous_topics.as_ref().and_then(|all| all.get(name));
+        let before = before.filter(|(id, _)| *id == self.manifest.topics[name].id);
+        before
+            .and_then(|(_, ends)| ends.get(place.1 as usize).copied())
+            .unwrap_or(0)
+    }
+
+    pub(super) fn warn(&mut self, text: String) {
+        self.manifest.warnings.insert(text);
+    }
+
+    /// Adds batches that end at offset `end` to a partition.
+    pub(super) fn append(&mut self, place: &Place, batches: &[u8], end: Offset) {
+        let (key, bytes) = self.buffers.entry(place.0.clone()).or_insert_with(|| {
+            self.objects += 1;
+            (self.name.object_key(self.objects).into(), Vec::new())
+        });
+        let extent = Extent {
+            object: Rc::clone(key),
+            position: bytes.len() as u64,
+            len: batches.len() as u32,
+            crc: crc(batches),
+            end,
+        };
+        bytes.extend_from_slice(batches);
+        self.added_bytes += batches.len() as u64;
+        let log = self.log(place);
+        log.bytes += batches.len() as u64;
+        log.extents.push(extent);
+    }
+
+    /// Writes the buffered records, and a checkpoint, if either is due.
+    pub(super) async fn write_due(&mut self) -> Result<(), Failure> {
+        let buffered = self.buffers.values().map(|(_, bytes)| bytes.len() as u64);
+        if self.saved.0.elapsed() >= CHECKPOINT_INTERVAL
+            || self.added_bytes - self.saved.1
+                >= BUFFER_BYTES.max(self.checkpoint_len * CHECKPOINT_RATIO)
+        {
+            self.checkpoint().await?;
+        } else if buffered.sum::<u64>() >= BUFFER_BYTES {
+            self.write_records().await?;
+        }
+        Ok(())
+    }
+
+    async fn write_records(&mut self) -> Result<(), Failure> {
+        stream::iter(self.buffers.values())
+            .map(|(key, bytes)| self.archive.write(key, bytes))
+            .buffered(PARALLEL)
+            .try_collect::<()>()
+            .await?;
+        // Only now, because the checkpoint after a failure must not list records that were never written.
+        self.buffers.clear();
+        Ok(())
+    }
+
+    /// Writes all that the manifest refers to, and returns the name of this step.
+    async fn write_step(&mut self) -> Result<String, Failure> {
+        self.write_records().await?;
+        self.sequence += 1;
+        let name = self.name.step_name(self.sequence);
+        index::write(&self.archive, &name, &mut self.manifest).await?;
+        Ok(name)
+    }
+
+    pub(super) async fn checkpoint(&mut self) -> Result<(), Failure> {
+        if self.added_bytes > self.saved.1 {
+            let key = format!("{CHECKPOINTS}{}", self.write_step().await?);
+            let bytes = self.manifest.encode();
+            self.archive.write(&key, &bytes).await?;
+            self.delete_checkpoints().await;
+            self.checkpoints.push(key);
+            (self.checkpoint_len, self.saved) =
+                (bytes.len() as u64, (Instant::now(), self.added_bytes));
+        }
+        Ok(())
+    }
+
+    async fn delete_checkpoints(&mut self) {
+        // A run needs no right to delete. `backup expire` removes what stays.
+        let _ = self
+            .archive
+            .delete(CHECKPOINTS, &std::mem::take(&mut self.checkpoints))
+            .await;
+    }
+
+    /// Adds the cut to the backup.
+    pub(super) async fn commit(&mut self) -> Result<(), Failure> {
+        self.write_step().await?;
+        // `backup expire` spares only the objects of a run that follows the latest cut.
+        if self.archive.cuts().await?.pop() != self.previous {
+            return Err(Failure::Said("another `highwater backup create` has added a cut meanwhile, so this one is dropped".to_owned()));
+        }
+        self.manifest.unfinished = None;
+        self.archive
+            .write(&self.name.manifest_key(), &self.manifest.encode())
+            .await?;
+        self.delete_checkpoints().await;
+        Ok(())
+    }
+}
