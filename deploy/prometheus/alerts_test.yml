@@ -639,3 +639,37 @@ tests:
             exp_annotations:
               summary: "a keeps quarantined copies, which retention does not delete."
               runbook: docs/troubleshooting.md#quarantined-copies
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_backup_last_success_timestamp_seconds{backup="stale"}'
+        values: 60x240
+      - series: 'highwater_backup_last_success_timestamp_seconds{backup="fresh"}'
+        values: 0+60x240
+      - series: 'kube_cronjob_status_last_successful_time{cronjob="stale-backup"}'
+        values: 60x240
+      - series: 'kube_cronjob_status_last_successful_time{cronjob="fresh-backup"}'
+        values: 0+60x240
+      - series: 'kube_cronjob_created{cronjob="fresh-backup"}'
+        values: 0x240
+      - series: 'kube_cronjob_created{cronjob="never-backup"}'
+        values: 0x240
+      - series: 'kube_cronjob_created{cronjob="other"}'
+        values: 0x240
+    alert_rule_test:
+      - {alertname: HighwaterBackupTooOld, eval_time: 3h}
+      - alertname: HighwaterBackupTooOld
+        eval_time: 4h
+        exp_alerts:
+          - exp_labels: {backup: "stale", severity: "warning"}
+            exp_annotations:
+              summary: "The backup stale has not succeeded in the last 3 hours."
+              runbook: docs/backup.md#schedule
+          - exp_labels: {cronjob: "stale-backup", severity: "warning"}
+            exp_annotations:
+              summary: "The backup stale-backup has not succeeded in the last 3 hours."
+              runbook: docs/backup.md#schedule
+          - exp_labels: {cronjob: "never-backup", severity: "warning"}
+            exp_annotations:
+              summary: "The backup never-backup has not succeeded in the last 3 hours."
+              runbook: docs/backup.md#schedule

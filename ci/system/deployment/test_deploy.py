@@ -15,6 +15,8 @@ import shlex
 import shutil
 import subprocess
 
+import pytest
+
 from support.cache import apt, debian_program, python
 from support.node import HOST, Node, eventually, steady_port
 from support.run import ROOT
@@ -207,13 +209,33 @@ def test_the_pods_form_a_cluster(binary, tmp_path):
         check_round_trip(binary, network.address(hosts[0], ports["clients"]), replicas=3)
 
 
-def test_systemd_accepts_the_unit(binary, tmp_path):
+@pytest.mark.parametrize("names", [["highwater.service"], ["highwater-backup.service", "highwater-backup.timer"]])
+def test_systemd_accepts_the_unit(binary, tmp_path, names):
     apt("systemd-analyze", "systemd")
-    unit = tmp_path / "highwater.service"
-    unit.write_text((DEPLOY / unit.name).read_text().replace(INSTALLED, str(binary.resolve())))
-    done = subprocess.run(["systemd-analyze", "verify", unit], capture_output=True, text=True)
+    units = [tmp_path / name for name in names]
+    for unit in units:
+        unit.write_text((DEPLOY / unit.name).read_text().replace(INSTALLED, str(binary.resolve())))
+    done = subprocess.run(["systemd-analyze", "verify", *units], capture_output=True, text=True)
     # An unknown key is only a warning.
-    assert done.returncode == 0 and unit.name not in done.stderr, done.stderr
+    assert done.returncode == 0 and not any(name in done.stderr for name in names), done.stderr
+
+
+def test_the_backup_unit_adds_a_cut_each_time_and_expires_once_a_day(binary, nodes, tmp_path):
+    node = nodes()
+    run(binary, "produce", "orders", "-b", node.address, input="hello\n")
+    text = (DEPLOY / "highwater-backup.service").read_text()
+    for old, new in {INSTALLED: binary.resolve(), "/var/lib/highwater-backup": tmp_path, "$$": "$", "$KEEP": "1ms",
+                     "$LOCATION": f"backup -b {node.address}"}.items():
+        text = text.replace(old, str(new))
+
+    def cuts_after_a_run():
+        for command in re.findall(r"^ExecStart=(.*)$", text, re.M):
+            subprocess.run(shlex.split(command), cwd=tmp_path, check=True)
+        return len(list(tmp_path.glob("backup/cuts/*")))
+
+    assert [cuts_after_a_run(), cuts_after_a_run()] == [1, 2]
+    run("touch", "-d", "25 hours ago", tmp_path / "expired")
+    assert cuts_after_a_run() == 1
 
 
 def test_the_unit_runs_one_node(binary, tmp_path):
@@ -242,12 +264,13 @@ def test_the_chart_has_the_same_alerts():
     assert (DEPLOY / "helm/highwater/alerts.yml").read_text() == (DEPLOY / "prometheus/alerts.yml").read_text()
 
 
-def test_a_node_exports_the_series_that_the_alerts_use(binary, nodes):
+def test_a_node_exports_the_series_that_the_alerts_use(binary, nodes, tmp_path):
     port = steady_port()
     node = nodes(arguments=["--metrics", f"{HOST}:{port}"])
     run(binary, "produce", "orders", "-b", node.address, input="hello\n")
     run(binary, "consume", "orders", "--group", "billing", "-b", node.address)
     (group,) = documents("prometheus/alerts.yml")[0]["groups"]
     used = {series for rule in group["rules"] for series in re.findall(r"\b(?:highwater|process)_\w+(?:\{.*?\})?", rule["expr"])}
-    page = get(port, "/metrics")
+    run(binary, "backup", "create", tmp_path / "backup", "--metrics-file", tmp_path / "backup.prom", "-b", node.address)
+    page = get(port, "/metrics") + (tmp_path / "backup.prom").read_text()
     assert not [series for series in used if not re.search(rf"^{re.escape(series)}[ {{]", page, re.M)]

@@ -341,3 +341,16 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is more than 5 minutes behind on {{ $labels.topic }}."
           runbook: docs/monitoring.md#consumer-lag
+
+      # For hourly backups. The series come from `backup create --metrics-file`, or from kube-state-metrics.
+      - alert: HighwaterBackupTooOld
+        expr: >-
+          time() - (highwater_backup_last_success_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob=~".*-backup"}
+          or kube_cronjob_created{cronjob=~".*-backup"}) > 3 * 3600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup {{ $labels.backup }}{{ $labels.cronjob }} has not succeeded in the last 3 hours."
+          runbook: docs/backup.md#schedule
