@@ -64,6 +64,16 @@ class Application:
         cli.run("produce input --timeout 60", b"key-0\n" * 10)
         self.sent[b"key-0"] += 10
 
+    def check_results(self, address: str) -> int:
+        """Requires exactly one result for each input, and returns their number."""
+        eventually("all input is processed", lambda: self.consume(address) >= self.sent.total(), 120, pause=1)
+        output = read(address, "output")
+        for key, count in self.sent.items():
+            found = [int(record.value) for record in output if record.key == key]
+            require(found == list(range(1, count + 1)), f"{count} inputs of {key!r} have the results {found}")
+        require(sorted(self.consumed) == output, "the consumer with its own offsets has missed or repeated records")
+        return len(output)
+
 
 def succeeds(cli: Cli, command: str) -> bool:
     try:
@@ -114,10 +124,4 @@ def run(rig: Rig) -> dict[str, object]:
     require(read(old.bootstrap, "output") == read(new.bootstrap, "output"), "the output differs after the way back")
     # The first directory's checkpoint has offsets from before both moves.
     application.run(old.bootstrap, "state-1", lambda: None)
-    eventually("all input is processed", lambda: application.consume(old.bootstrap) >= application.sent.total(), 120, pause=1)
-    output = read(old.bootstrap, "output")
-    for key, count in application.sent.items():
-        found = [int(record.value) for record in output if record.key == key]
-        require(found == list(range(1, count + 1)), f"{count} inputs of {key!r} have the results {found}")
-    require(sorted(application.consumed) == output, "the consumer with its own offsets has missed or repeated records")
-    return {"streams_results": len(output)}
+    return {"streams_results": application.check_results(old.bootstrap)}
