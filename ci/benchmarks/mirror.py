@@ -1,15 +1,18 @@
-"""The copier's CPU time beside MirrorMaker 2, and its memory with many partitions."""
+"""The copier's CPU time beside MirrorMaker 2, its memory with many partitions, and its speed from a distant source."""
 import os
 import statistics
+import time
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from support.node import eventually
+from support.node import HOST, Node, eventually, steady_port
 from support.process import cpu, memory_mb
 from support.run import say
-from system.mirror.rig import Rig, require
+from system.mirror.proxy import Proxy
+from system.mirror.rig import Rig, kill, require
 
 MAX_CPU_RATIO, MAX_MEMORY_MB = 0.25, 128
+MAX_TIME_RATIO, LATENCY_S, DISTANT_PARTITIONS = 1.5, 0.5, 24
 RECORD_BYTES, PARTITIONS, ROUNDS = 1000, 6, 3
 
 MIRROR_MAKER = """clusters=a,b
@@ -81,3 +84,44 @@ def measure_memory(rig: Rig, scale: float) -> dict[str, object]:
         require(copier.wait(60) == 0, "the copier has failed")
     require(peak < MAX_MEMORY_MB, f"the copier has taken {peak:.0f} MB")
     return {"peak_mb_with_5000_partitions": round(peak)}
+
+
+def compare_distant(rig: Rig, scale: float) -> dict[str, object]:
+    """Times librdkafka's consumer and the copier in turns, each from its start, through a proxy that delays every response."""
+    port = steady_port()
+    proxy = rig.enter_context(Proxy(port))
+    source = Node(rig.binary, rig.directory / "old", port, settings={"advertised.listeners": f"PLAINTEXT://{proxy.address}", "flush": "os"})
+    source.start()
+    rig.callback(source.kill)
+    rig.cli(f"{HOST}:{port}").run(f"topics create records --partitions {DISTANT_PARTITIONS}")
+    records = int(scale * 120e6 / RECORD_BYTES / DISTANT_PARTITIONS)
+    write(proxy.address, ["records"], DISTANT_PARTITIONS, records)
+    proxy.delay = LATENCY_S
+    places = [TopicPartition("records", index, 0) for index in range(DISTANT_PARTITIONS)]
+
+    def consume() -> float:
+        began, left = time.monotonic(), records * len(places)
+        consumer = Consumer({"bootstrap.servers": proxy.address, "group.id": "unused", "enable.auto.commit": False, "log_level": 0})
+        rig.callback(consumer.close)
+        consumer.assign(places)
+        while left:
+            read = consumer.consume(min(left, 1000), 60)
+            require(read, "the consumer gets no records")
+            left -= len(read)
+        return time.monotonic() - began
+
+    def mirror(name: str) -> float:
+        cli = rig.cli(rig.highwater(name, 1).address)
+        watcher = Consumer({"bootstrap.servers": cli.bootstrap, "group.id": "unused", "log_level": 0})
+        rig.callback(watcher.close)
+        began, copier = time.monotonic(), rig.copier(cli, f"run --source {proxy.address}")
+        eventually("the mirror exists", lambda: "records" in watcher.list_topics(timeout=60).topics, 60, pause=0.1)
+        eventually("the mirror is complete", lambda: all(watcher.get_watermark_offsets(place, 60)[1] == records for place in places), 600, pause=0.1)
+        kill(copier)
+        return time.monotonic() - began
+
+    rounds = [(consume(), mirror(f"new-{number}")) for number in range(ROUNDS)]
+    say("the consumer's and the copier's seconds: " + ", ".join(f"{theirs:.1f} and {ours:.1f}" for theirs, ours in rounds))
+    theirs, ours = (statistics.median(times) for times in zip(*rounds, strict=True))
+    require(ours <= MAX_TIME_RATIO * theirs, f"the copier takes {ours:.1f} s, and a consumer {theirs:.1f} s")
+    return {"distant_s": round(ours, 1), "distant_consumer_s": round(theirs, 1), "distant_ratio": round(ours / theirs, 2)}

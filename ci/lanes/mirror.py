@@ -6,6 +6,7 @@ backup      a cluster under transactional load is backed up to MinIO, destroyed,
 production  a backup, its restore, a move and the way back, beside a quota, long transactions, Streams and a deleted topic
 secured     a move and a backup over TLS and SASL, with the least rights
 memory      the copier's peak memory with 5,000 partitions; fails at 128 MB
+distant     its time beside a consumer's, with 500 ms of latency; fails above 1.5 times
 bench       its CPU time per GiB beside MirrorMaker 2; fails above a quarter
 
 Without a part, all of them run. The data goes to TMPDIR and takes up to 7 GB. A part that fails leaves its directory, with the logs.
@@ -32,6 +33,7 @@ PARTS: dict[str, Callable[[Rig, float], dict[str, object]]] = {
     "production": lambda rig, _: production.run(rig),
     "secured": lambda rig, _: secured.run(rig),
     "memory": bench.measure_memory,
+    "distant": bench.compare_distant,
     "bench": bench.compare_cpu,
 }
 
@@ -52,7 +54,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="ci/lane mirror", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     parser.add_argument("--binary", type=pathlib.Path, help="a highwater program to use instead of building one")
-    parser.add_argument("--scale", type=float, default=1, help="for memory and bench: multiplies the number of records")
+    parser.add_argument("--scale", type=float, default=1, help="for memory, distant and bench: multiplies the number of records")
     given = parser.parse_args()
     if unknown := set(given.parts) - set(PARTS):
         parser.error(f"no part {', '.join(sorted(unknown))}; there are: {', '.join(PARTS)}")

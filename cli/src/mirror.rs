@@ -3,7 +3,9 @@
 pub(crate) mod access;
 mod check;
 mod metrics;
+mod move_group;
 mod promote;
+mod rights;
 pub(crate) mod selection;
 mod status;
 
@@ -15,7 +17,9 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use highwater_client::Config;
-use highwater_client::mirror::{self, Cluster, Mirror, Options, Overrides, Pace, Report, WayBack};
+use highwater_client::mirror::{
+    self, Cluster, Filter, Mirror, Options, Overrides, Pace, Report, WayBack,
+};
 use highwater_io_real::process;
 
 use crate::out::{Failure, escape};
@@ -46,6 +50,26 @@ struct Source {
 }
 
 impl Source {
+    fn options(
+        &self,
+        reach: &Reach,
+        topics: Filter,
+        groups: Option<Filter>,
+    ) -> Result<Options, Failure> {
+        Ok(Options {
+            source: self.config(reach)?,
+            destination: reach.config()?,
+            topics,
+            groups,
+            prefix: String::new(),
+            durability: Overrides::default(),
+            pace: Pace::default(),
+            interval: Duration::from_secs(5),
+            fetch_bytes: Cluster::FETCH_BYTES,
+            report: reporter(),
+        })
+    }
+
     fn config(&self, reach: &Reach) -> Result<Config, Failure> {
         reach
             .other_cluster(&self.source, self.source_config.clone())
@@ -63,18 +87,8 @@ struct Link {
 
 impl Link {
     fn options(&self, reach: &Reach) -> Result<Options, Failure> {
-        Ok(Options {
-            source: self.source.config(reach)?,
-            destination: reach.config()?,
-            topics: self.selection.topics(),
-            groups: self.selection.groups(),
-            prefix: String::new(),
-            durability: Overrides::default(),
-            pace: Pace::default(),
-            interval: Duration::from_secs(5),
-            fetch_bytes: Cluster::FETCH_BYTES,
-            report: reporter(),
-        })
+        self.source
+            .options(reach, self.selection.topics(), self.selection.groups())
     }
 
     fn open(&self, reach: &Reach) -> Result<Mirror, Failure> {
@@ -103,7 +117,7 @@ impl Replication {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// List what in the source would not work in Highwater, or is not copied. Exits with 1 if something prevents a move.
+    /// List what would not work in this cluster or is not copied, and the missing rights in both clusters. Exits with 1 if something prevents a move.
     Check(Link),
     /// Copy topics and group offsets into read-only mirrors, until Ctrl-C or SIGTERM.
     Run {
@@ -121,7 +135,7 @@ enum Command {
         #[arg(long, value_name = "HOST:PORT")]
         metrics: Option<String>,
     },
-    /// Show each topic's state, and its lag in records and seconds. Exits with 1 if a mirror has stopped.
+    /// Show each topic's state, its lag, and the age of its copied group offsets. Exits with 1 if the copier is blocked.
     Status {
         #[command(flatten)]
         link: Link,
@@ -129,12 +143,14 @@ enum Command {
         #[arg(long)]
         partitions: bool,
     },
-    /// Compare the committed records of both sides. Exits with 1 if they differ.
+    /// Compare the committed records of both sides. Exits with 1 if they differ, or if group offsets are blocked.
     Verify(Link),
     /// Add the source's ACLs to this cluster.
     CopyAcls(Source),
     /// Set the source's quotas in this cluster.
     CopyQuotas(Source),
+    /// Copy one stopped group's offsets to this cluster, or back to the source.
+    MoveGroup(move_group::MoveGroup),
     /// Make mirrors writable. Refuses while anything is missing, or the source is still written to.
     Promote(promote::Promote),
     /// Copy what was written since the promotion back to the source, at equal offsets, until Ctrl-C or SIGTERM.
@@ -147,6 +163,9 @@ enum Command {
         /// With --finish: how long nothing may be written or committed.
         #[arg(long, value_name = "DURATION", value_parser = period, default_value = "10s", requires = "finish")]
         quiet_period: Duration,
+        /// Fetch at most this many bytes a second, such as 20MB.
+        #[arg(long, value_name = "SIZE", value_parser = rate)]
+        max_rate: Option<u64>,
     },
     /// Close the way back of promoted topics, so that retention and compaction resume.
     Release(selection::Topics),
@@ -213,10 +232,32 @@ async fn until_terminated<T>(
     }
 }
 
+async fn run(
+    options: &Options,
+    selection: &Selection,
+    metrics: Option<&str>,
+) -> Result<(), Failure> {
+    let (page, mut source) = (metrics::serve(metrics).await?, Mirror::new(options)?.source);
+    let on_status = |status| page.update(status);
+    // A hidden topic must not keep a restarted copier from the others. The copier itself reports a source that is down.
+    let warnings = async {
+        if source.refresh().await.is_ok() {
+            selection.warn_of_omissions(&mut source).await;
+        }
+        drop(source);
+        std::future::pending().await
+    };
+    tokio::select! {
+        biased;
+        result = until_terminated(mirror::run(options, &on_status)) => result,
+        never = Box::pin(warnings) => never,
+    }
+}
+
 pub(crate) async fn mirror(Arguments { command, reach }: Arguments) -> Result<(), Failure> {
     let out = &mut reach.out();
     let result = match command {
-        Command::Check(link) => check::check(&link.options(&reach)?, out).await,
+        Command::Check(link) => check::check(link.open(&reach)?, &link.selection, out).await,
         Command::Run {
             link,
             replication,
@@ -230,13 +271,12 @@ pub(crate) async fn mirror(Arguments { command, reach }: Arguments) -> Result<()
                 interval,
                 ..link.options(&reach)?
             };
-            let page = metrics::serve(metrics.as_deref()).await?;
-            until_terminated(mirror::run(&options, &|status| page.update(status))).await
+            run(&options, &link.selection, metrics.as_deref()).await
         }
         Command::Status { link, partitions } => {
-            status::status(link.open(&reach)?, partitions, out).await
+            status::status(link.open(&reach)?, &link.selection, partitions, out).await
         }
-        Command::Verify(link) => status::verify(link.open(&reach)?, out).await,
+        Command::Verify(link) => status::verify(link.open(&reach)?, &link.selection, out).await,
         Command::CopyAcls(source) => {
             access::copy_acls(
                 &mut source.config(&reach)?.client()?,
@@ -253,13 +293,19 @@ pub(crate) async fn mirror(Arguments { command, reach }: Arguments) -> Result<()
             )
             .await
         }
+        Command::MoveGroup(command) => move_group::move_group(&reach, command, out).await,
         Command::Promote(command) => promote::promote(&reach, command, out).await,
         Command::Back {
             link,
             finish,
             quiet_period,
+            max_rate,
         } => {
-            let mut way = WayBack::new(&link.options(&reach)?).await?;
+            let options = Options {
+                pace: Pace::new(max_rate),
+                ..link.options(&reach)?
+            };
+            let mut way = WayBack::new(&options).await?;
             match finish {
                 true => promote::finish_way_back(way, quiet_period, out).await,
                 false => {

@@ -28,7 +28,7 @@ def grant(node: Secured, user: str, rights: list[str]) -> None:
 
 def run(rig: Rig) -> dict[str, object]:
     kafka = rig.enter_context(secured_node.start(None, rig.directory / "old", ["reader"]))
-    highwater = rig.enter_context(secured_node.start(rig.binary, rig.directory / "new", ["copier"]))
+    highwater = rig.enter_context(secured_node.start(rig.binary, rig.directory / "new", ["copier", "nobody"]))
     for node, user, rights in (kafka, "reader", TO_READ), (highwater, "copier", TO_MIRROR):
         with node.connect("admin") as admin:
             create_topics(admin, "barrier")
@@ -47,6 +47,11 @@ def run(rig: Rig) -> dict[str, object]:
     require(new.run(f"consume restored.orders -g restored.billing -n 1 {new_admin}") == "b\n", "the backup of Kafka was not restored")
     require("123456" in new.run(f"quotas list {new_admin}"), "the quota was not restored")
 
+    denied = new.run(f"mirror check {source} --topics orders --command-config {login(rig, highwater, 'nobody')}", exit_code=1)
+    for right in ("Alter on the cluster", "Create on topic", "Read on topic", "Alter on topic", "AlterConfigs on topic", "Describe on all topics",
+                  "Read on group", "transactions in the destination"):
+        require(right in denied, f"the check has missed '{right}': {denied}")
+
     rig.copier(new, f"run {link} --interval 1s")
     rig.catch_up(new, link)
     old.run(f"topics add-partitions orders 2 {old_admin}")
@@ -55,7 +60,8 @@ def run(rig: Rig) -> dict[str, object]:
     require("ACLs may hide transactions" in new.run(f"mirror check {link}", exit_code=1), "the check has missed a right")
     new.run(f"mirror promote {link} --quiet-period 1s", exit_code=1)
     grant(kafka, "reader", ["Describe TransactionalId:*"])
-    new.run(f"mirror check {link}")
+    lacking = [row["finding"] for row in new.json(f"mirror check {link}")[0] if row["subject"] == "way back"]
+    require(len(lacking) == len(TO_GO_BACK), f"the check has found these rights missing for the way back: {lacking}")
     require(new.json(f"mirror copy-acls {source} {new_admin}")[0]["added"] == 1, "only the last ACL is newer than the first copy")
     require(new.json(f"mirror copy-quotas {source} {new_admin}")[0]["entities"] == 1, "the quota was not copied")
     new.run(f"mirror promote {link} --quiet-period 1s")
@@ -64,6 +70,7 @@ def run(rig: Rig) -> dict[str, object]:
     new.run(f"produce orders -p 1 --transactional-id shop {new_admin}", b"c\nd\n")
     new.run(f"topics delete-records orders -p 1 --before 1 {new_admin}")
     grant(kafka, "reader", TO_GO_BACK)
+    require("the user needs" not in new.run(f"mirror check {link}"), "the check asks for more rights than the manual")
     new.run(f"mirror back {link} --finish --quiet-period 1s")
     require(old.run(f"consume orders -g billing -n 1 {old_admin}") == "d\n", "the group or the log start has not moved back")
     return {"secured_partitions": len(new.json(f"mirror verify {link}")[0])}

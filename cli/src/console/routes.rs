@@ -75,6 +75,7 @@ const ROUTES: &[Route] = routes![
     View GET "/api/acls" ["q", "page"] => acls::list,
     View GET "/api/topics" ["q", "sort", "page", "internal"] => topics::list,
     View GET "/api/topic" ["name", "page"] => topics::describe,
+    View GET "/api/mirror" ["name"] => super::mirror::view,
     View GET "/api/configs" ["kind", "name"] => topics::configs,
     View GET "/api/groups" ["q", "sort", "page", "type", "topic"] => groups::list,
     View GET "/api/group" ["name", "page", "members"] => groups::describe,

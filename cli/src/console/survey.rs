@@ -33,6 +33,8 @@ pub(super) struct Survey {
 pub(super) struct TopicRow {
     pub(super) name: String,
     pub(super) is_internal: bool,
+    /// `None` if its configs could not be read.
+    pub(super) is_mirror: Option<bool>,
     pub(super) partitions: usize,
     pub(super) replicas: usize,
     pub(super) offline: usize,
@@ -173,6 +175,7 @@ pub(super) async fn read(
     let starts = offsets(client, &brokers, &topics, When::Start).await;
     let mut rows = Vec::from_iter(topics.iter().map(|topic| topic_row(topic, &starts, &ends)));
     add_sizes(client, &brokers, &topics, &mut rows).await;
+    add_mirrors(client, &mut rows, previous).await;
     if let Some(previous) = previous {
         at = add_rates(&mut rows, previous, at);
     }
@@ -195,6 +198,25 @@ pub(super) async fn read(
         has_all_groups,
         at,
     })
+}
+
+/// A topic is a mirror from its creation or never, so an ordinary topic is asked for only once.
+async fn add_mirrors(client: &mut Client, rows: &mut [TopicRow], previous: Option<&Survey>) {
+    for row in &mut *rows {
+        let earlier = previous
+            .and_then(|survey| survey.topic(&row.name))
+            .filter(|old| old.id == row.id);
+        row.is_mirror = earlier
+            .and_then(|old| old.is_mirror)
+            .filter(|is_mirror| !is_mirror);
+    }
+    let unknown = rows.iter().filter(|row| row.is_mirror.is_none());
+    let unknown = Vec::from_iter(unknown.map(|row| row.name.as_str()));
+    for (name, is_mirror) in super::mirror::classify(client, &unknown).await {
+        if let Some(index) = find(rows, &name) {
+            rows[index].is_mirror = Some(is_mirror);
+        }
+    }
 }
 
 /// Returns each group with its partitions. A share group has none, because its coordinator reports its lag.

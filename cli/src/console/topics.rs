@@ -15,6 +15,7 @@ fn row(topic: &TopicRow) -> Value {
     json!({
         "topic": topic.name,
         "internal": topic.is_internal,
+        "is_mirror": topic.is_mirror,
         "partitions": topic.partitions,
         "replicas": topic.replicas,
         "offline": topic.offline,

@@ -1,13 +1,16 @@
-//! `highwater mirror check`: what in a cluster would not work in Highwater, or is not copied. It contacts only the source.
+//! `highwater mirror check`: what in a cluster would not work in Highwater, or is not copied.
 
-use highwater_client::mirror::{Cluster, Edge, Options};
+mod destination;
+
+use highwater_client::mirror::{Cluster, Edge, Mirror};
 use highwater_client::{Whom, mirror_retry};
 use highwater_core::live::is_valid_topic_config;
 use highwater_core::wire::generated::DescribeUserScramCredentialsRequest;
 use serde_json::{Value, json};
 
-use super::{access, selection};
-use crate::ops::configs::{self, Kind};
+use super::access;
+use super::selection::Selection;
+use crate::ops::configs::{self, Kind, Setting};
 use crate::out::{Failure, Out};
 
 /// Broker settings that name Java classes.
@@ -48,20 +51,23 @@ impl Findings {
     }
 }
 
-pub(super) async fn check(options: &Options, out: &mut Out) -> Result<(), Failure> {
-    let (source, found) = (
-        &mut Cluster::new(&options.source, "the source", "")?,
-        &mut Findings::default(),
-    );
+pub(super) async fn check(
+    mut mirror: Mirror,
+    selection: &Selection,
+    out: &mut Out,
+) -> Result<(), Failure> {
+    let (source, found) = (&mut mirror.source, &mut Findings::default());
     mirror_retry!(source.retry_timeout(), source.refresh().await)?;
-    let topics = check_topics(source, options, found).await;
+    let topics = check_topics(source, selection, found).await;
     found.known("error", "topics", topics);
+    let (filter, mut copied) = (selection.groups(), Vec::new());
     let groups = mirror_retry!(source.retry_timeout(), {
         source.refresh().await?;
-        source
-            .all_group_offsets(options.groups.as_ref(), &options.topics)
+        let offsets = source
+            .all_group_offsets(filter.as_ref(), &selection.topics())
             .await?;
-        source.list_groups(options.groups.as_ref()).await
+        copied = offsets.into_keys().collect();
+        source.list_groups(filter.as_ref()).await
     });
     for (name, _) in found
         .known("error", "groups", groups)
@@ -72,7 +78,13 @@ pub(super) async fn check(options: &Options, out: &mut Out) -> Result<(), Failur
         found.add("warning", format!("group {name}"), "a share group's state and configs are not copied; let it finish its records before the move");
     }
     found.known("error", "transactions", source.open_transactions().await);
-    check_security(source, found).await;
+    let settings = found
+        .known("warning", "brokers", broker_settings(source).await)
+        .unwrap_or_default();
+    check_security(source, &settings, found).await;
+    let topics = source.selected(&selection.topics());
+    let checked = destination::check(&mut mirror, &topics, &copied, &settings, found).await;
+    found.known("error", "destination", checked);
     match found.0.is_empty() && !out.is_json() {
         true => out.text("found nothing that prevents a move")?,
         false => out.rows(&["level", "subject", "finding"], &found.0)?,
@@ -85,14 +97,18 @@ pub(super) async fn check(options: &Options, out: &mut Out) -> Result<(), Failur
 
 async fn check_topics(
     source: &mut Cluster,
-    options: &Options,
+    selection: &Selection,
     found: &mut Findings,
 ) -> Result<(), Failure> {
-    let topics = source.selected(&options.topics);
+    let topics = source.selected(&selection.topics());
     if topics.is_empty() {
         found.add("error", "topics", "no topic matches");
     }
-    if let Some(warning) = selection::hidden_topics(&mut source.client).await {
+    let omissions = selection.omissions(source).await;
+    for warning in found
+        .known("error", "topics", omissions)
+        .unwrap_or_default()
+    {
         found.add("warning", "topics", warning);
     }
     for (topic, configs) in source.configs(&topics).await? {
@@ -137,7 +153,13 @@ async fn check_topics(
     Ok(())
 }
 
-async fn check_security(source: &mut Cluster, found: &mut Findings) {
+async fn broker_settings(cluster: &mut Cluster) -> Result<Vec<Setting>, Failure> {
+    let client = &mut cluster.client;
+    let broker = client.brokers().await?.first().copied().unwrap_or_default();
+    configs::read(client, Kind::Broker, &broker.to_string(), true).await
+}
+
+async fn check_security(source: &mut Cluster, settings: &[Setting], found: &mut Findings) {
     let client = &mut source.client;
     let request = DescribeUserScramCredentialsRequest { users: None };
     let users = client
@@ -171,16 +193,7 @@ async fn check_security(source: &mut Cluster, found: &mut Findings) {
             );
         }
     }
-    let settings = async {
-        let broker = client.brokers().await?.first().copied().unwrap_or_default();
-        configs::read(client, Kind::Broker, &broker.to_string(), false).await
-    };
-    for setting in found
-        .known("warning", "brokers", settings.await)
-        .iter()
-        .flatten()
-        .filter(|one| one.source != "default")
-    {
+    for setting in settings.iter().filter(|one| one.source != "default") {
         let (name, value) = (
             setting.name.as_str(),
             setting.value.as_deref().unwrap_or_default(),

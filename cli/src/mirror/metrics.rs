@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use highwater::http::{self, Limits, Service, StatusCode};
-use highwater_client::mirror::{State, TopicStatus};
+use highwater_client::mirror::{Cause, State, TopicStatus};
 use highwater_io_real::{net, task};
 
 use crate::out::{Failure, warn};
@@ -24,7 +24,7 @@ const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// A name, its help, and its value for a topic. An unknown value has no sample.
 type Gauge = (&'static str, &'static str, fn(&TopicStatus) -> Option<f64>);
 
-const GAUGES: [Gauge; 3] = [
+const GAUGES: [Gauge; 5] = [
     ("lag_records", "Offsets that are not copied yet.", |topic| {
         Some(topic.lag().records? as f64)
     }),
@@ -36,7 +36,17 @@ const GAUGES: [Gauge; 3] = [
     (
         "stopped",
         "1 if the topic should be mirrored and is not.",
-        |topic| (topic.state != State::Independent).then(|| topic.state.problem().is_some().into()),
+        |topic| Some((topic.state == State::Independent || topic.state.problem().is_some()).into()),
+    ),
+    (
+        "stalled_partitions",
+        "Partitions that lag and make no progress.",
+        |topic| (topic.state == State::Mirroring).then_some(topic.stalled as f64),
+    ),
+    (
+        "group_offsets_age_seconds",
+        "The age of the copied group offsets.",
+        TopicStatus::offsets_age_seconds,
     ),
 ];
 
@@ -66,6 +76,19 @@ impl Page {
                 ))
             };
             page.extend(status.iter().flatten().filter_map(sample));
+        }
+        page += &head(
+            "group_offsets_held",
+            "1 if this holds group offsets back. `highwater mirror status` names the topic or group, for --exclude-topics or --exclude-groups.",
+        );
+        let held = status
+            .iter()
+            .flatten()
+            .find_map(|one| Some(one.offsets_problem.as_ref()?.cause));
+        for cause in Cause::ALL.into_iter().filter(|_| status.is_some()) {
+            let (reason, value) = (cause.name(), u8::from(held == Some(cause)));
+            page +=
+                &format!("highwater_mirror_group_offsets_held{{reason=\"{reason}\"}} {value}\n");
         }
         page
     }

@@ -42,7 +42,13 @@ pub(super) async fn promote(reach: &Reach, command: Promote, out: &mut Out) -> R
         "checking that the source stays unchanged for {:?}",
         command.quiet_period
     ));
-    let promotion = mirror.prepare_promotion(command.quiet_period).await?;
+    let mut promotion = mirror.prepare_promotion(command.quiet_period).await?;
+    if promotion.obstacles.is_empty() {
+        match command.link.selection.omissions(&mut mirror.source).await {
+            Err(Failure::Said(why)) => promotion.obstacles.push(why),
+            warnings => promotion.warnings.extend(warnings?),
+        }
+    }
     promotion
         .warnings
         .iter()
@@ -52,15 +58,12 @@ pub(super) async fn promote(reach: &Reach, command: Promote, out: &mut Out) -> R
     if topics.is_empty() {
         return Err(Failure::Said("no mirror matches".to_owned()));
     }
-    if promotion.obstacles.is_empty() {
-        selection::hidden_topics(&mut mirror.source.client)
-            .await
-            .inspect(|text| warn(text));
-    } else if command.force {
+    if !promotion.obstacles.is_empty() {
+        if !command.force {
+            print(out, "promoted", &[], &promotion.obstacles)?;
+            return Err(Failure::Said("nothing was promoted: resolve what is listed above, and try again; see docs/moving-from-kafka.md#move".to_owned()));
+        }
         warn("promoting anyway: what is listed above is LOST, and there is no way back");
-    } else {
-        print(out, "promoted", &[], &promotion.obstacles)?;
-        return Err(Failure::Said("nothing was promoted: stop the source's clients, let `highwater mirror run` catch up, and try again".to_owned()));
     }
     let promoted = mirror.promote(&promotion, !command.no_way_back).await;
     promoted.map_err(|error| {

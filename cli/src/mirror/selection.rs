@@ -12,10 +12,10 @@ use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use regex_lite::Regex;
 
 use super::access;
-use crate::out::Failure;
+use crate::out::{Failure, warn};
 
 /// Only a right for all topics covers this name.
-const ANY_TOPIC: &str = "-any-topic";
+pub(super) const ANY_TOPIC: &str = "-any-topic";
 
 #[derive(Args, Debug)]
 pub(crate) struct Topics {
@@ -71,6 +71,17 @@ impl Selection {
         patterns
             .map(|pattern| format!("--topics {pattern} matches no topic"))
             .collect()
+    }
+
+    /// Prints the result of [`Self::omissions`], and returns false if it is an error.
+    pub(super) async fn warn_of_omissions(&self, cluster: &mut Cluster) -> bool {
+        let found = self.omissions(cluster).await;
+        match &found {
+            Ok(warnings) => warnings.iter().for_each(|text| warn(text)),
+            Err(Failure::Said(why)) => warn(why),
+            Err(_) => {}
+        }
+        found.is_ok()
     }
 
     /// Returns warnings about topics that the cluster's last listing may lack, because ACLs shorten it without notice.
@@ -152,7 +163,7 @@ fn plain_names(pattern: &str) -> Option<Vec<String>> {
 }
 
 /// Returns the names that the user may not describe, whether or not they exist.
-async fn denied(
+pub(super) async fn denied(
     client: &mut Client,
     names: impl Iterator<Item = &String>,
 ) -> Result<BTreeSet<String>, Failure> {
@@ -189,11 +200,4 @@ fn filter(included: &[Regex], excluded: &[Regex]) -> Filter {
         let matches = |patterns: &[Regex]| patterns.iter().any(|pattern| pattern.is_match(name));
         (included.is_empty() || matches(&included)) && !matches(&excluded)
     })
-}
-
-/// Returns a warning if the user lacks a right for all topics. A listing leaves the forbidden ones out without notice.
-pub(crate) async fn hidden_topics(client: &mut Client) -> Option<String> {
-    let code = client.topic("-any-topic", false).await.err()?.code()?;
-    (code == ErrorCode::TopicAuthorizationFailed.code())
-        .then(|| "ACLs may hide topics from this user, and those are left out".to_owned())
 }

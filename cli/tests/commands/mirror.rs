@@ -221,3 +221,115 @@ fn finishing_ends_a_killed_copiers_transaction_before_it_waits_for_others() {
             .contains(&copier)
     );
 }
+
+#[test]
+fn a_consumer_moves_before_its_producer() {
+    let (old, new) = (Node::start("first-old"), Node::start("first-new"));
+    let link = format!("--source {}", old.address);
+    let move_group = format!("mirror move-group g {link} {QUIET}");
+    old.pipe("produce t", "a\n");
+    copy(&new, &link, "a");
+    old.pipe("produce t", "b\nc\n");
+    old.ok("consume t -g g -n 2");
+    new.fails(
+        &format!("{move_group} --timeout 2"),
+        "",
+        "let the copier catch up",
+    );
+    let _copier = new.spawn(&format!("mirror run {link} --interval 100ms"));
+    assert_eq!(column(&new.json(&move_group), "offset"), json!([2]));
+    assert_eq!(new.ok("consume t -g g -n 1 --follow"), "c\n");
+    new.fails(&move_group, "", "may have moved already");
+    assert_eq!(
+        new.json(&format!("mirror status {link}"))[0]["groups_ahead_here"],
+        json!(["g"])
+    );
+
+    // A trial run under a real group's name must not pass for a move.
+    new.ok("consume t -g tried -n 3");
+    old.ok("consume t -g tried -n 1");
+    let promote = format!("mirror promote {link} {QUIET}");
+    new.fails(&promote, "", "group tried is at offset 1");
+    new.ok(&format!("mirror move-group tried {link} {QUIET} --rewind"));
+    new.ok(&promote);
+    assert_eq!(new.ok("consume t -g tried -n 1"), "b\n");
+}
+
+#[test]
+fn a_consumer_moves_after_its_producer_and_back() {
+    let (old, new) = (Node::start("later-old"), Node::start("later-new"));
+    let link = format!("--source {}", old.address);
+    let move_group = format!("mirror move-group g {link} {QUIET}");
+    old.pipe("produce t", "a\n");
+    copy(&new, &link, "a");
+    new.ok(&format!("mirror promote {link} {QUIET}"));
+    new.pipe("produce t", "b\nc\nd\n");
+    new.ok(&format!("mirror back {link} --finish {QUIET}"));
+    old.ok("consume t -g g -n 2");
+    assert_eq!(
+        new.json(&format!("mirror status {link}"))[0]["groups_ahead_in_source"],
+        json!(["g"])
+    );
+    new.ok(&move_group);
+    assert_eq!(new.ok("consume t -g g -n 1"), "c\n");
+    new.ok(&format!("{move_group} --back"));
+    let member = old.spawn("consume t -g g --follow");
+    assert_eq!(member.read_line().trim(), "d");
+    new.fails(&move_group, "", "has members in the source");
+}
+
+#[test]
+fn a_cut_outlasts_overlapping_transactions_and_a_deleted_topic() {
+    let (old, new) = (Node::start("cut-old"), Node::start("cut-new"));
+    let link = format!("--source {}", old.address);
+    let status = format!("mirror status {link} -o json");
+    let begin = |id: &str| {
+        let mut producer = old.spawn(&format!("produce t --transactional-id {id}"));
+        producer.write(&format!("{id}\n"));
+        old.wait_for("consume t --isolation-level read_uncommitted", id);
+        producer
+    };
+    old.ok("topics create scratch");
+    old.pipe("produce t", "a\nb\n");
+    old.ok("consume t -g billing -n 1");
+    let _first = begin("first");
+    let _copier = new.spawn(&format!("mirror run {link} --interval 100ms"));
+    new.wait_for(&status, "a transaction stays open at offset 2 of t-0");
+    let _second = begin("second");
+    old.ok("topics delete scratch");
+    old.ok("transactions fence first");
+    new.wait_for(&status, "a transaction stays open at offset 3 of t-0");
+    assert!(new.json(&format!("mirror status {link}"))[1]["offsets_age_seconds"].is_number());
+    assert_eq!(new.ok("consume t -g billing -n 1"), "b\n");
+}
+
+#[test]
+fn a_topic_in_the_way_and_a_lower_limit_are_named() {
+    let old = Node::start_with("held-old", "transaction.max.timeout.ms=3600000\n");
+    let new = Node::start_with("held-new", "log.message.timestamp.after.max.ms=60000\n");
+    let link = format!("--source {}", old.address);
+    new.ok("topics create own");
+    old.ok("topics create own");
+    old.ok("topics create t");
+    let checked = new.run(&format!("mirror check {link}"), "");
+    assert_eq!(checked.code, 1);
+    for finding in [
+        "transaction.max.timeout.ms",
+        "timestamp.after.max.ms",
+        "--exclude-topics own",
+    ] {
+        assert!(checked.stdout.contains(finding), "{}", checked.stdout);
+    }
+    let _copier = new.spawn(&format!("mirror run {link} --interval 100ms"));
+    new.wait_for(
+        &format!("mirror status {link} -o json"),
+        "--exclude-topics own",
+    );
+    for command in ["status", "verify"] {
+        new.fails(
+            &format!("mirror {command} {link} --topics t"),
+            "",
+            "group offsets are held back",
+        );
+    }
+}

@@ -1,25 +1,19 @@
-//! The running copier: one loop each for records, topics, cuts and comparisons. They share nothing but the clusters.
+//! The running copier: loops for records, topics, cuts and comparisons. They coordinate only through the clusters.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::Arc;
 
 use highwater_core::mirror::VERIFIED;
-use highwater_core::mutant;
 use highwater_core::wire::Str;
 
 use super::cluster::{Edge, Offsets};
-use super::cut::Cut;
-use super::error::{Error, Kind, Result};
+use super::error::{Kind, Result};
 use super::records::Records;
 use super::status::TopicStatus;
-use super::survey::{Pair, State, Survey};
-use super::{Filter, Mirror, Options};
+use super::survey::{Pair, State};
+use super::{Mirror, Options};
 use crate::io::clock;
 use crate::mirror_retry;
-
-/// How many intervals a cut waits for open transactions before it reports one.
-const CUT_INTERVALS: u32 = 12;
 
 /// Copies until the future is dropped. `on_status` gets each measurement of the lag, or `None` if one has failed.
 ///
@@ -30,29 +24,38 @@ pub async fn run(
     on_status: &(dyn Fn(Option<Vec<TopicStatus>>) + Sync),
 ) -> Result<Infallible> {
     let mut topics = Mirror::new(options)?;
-    mirror_retry!(topics.source.retry_timeout(), {
-        let survey = topics.survey().await?;
-        if let Err(error) = topics.create_mirrors(&survey).await {
-            // One topic that cannot be created must not keep a restarted copier from the others.
-            if survey.topics(&State::Mirroring).is_empty() {
-                return Err(error);
+    let [mut even, mut odd] = Records::lanes(&topics)?;
+    let start = async {
+        mirror_retry!(topics.source.retry_timeout(), {
+            let survey = topics.survey().await?;
+            if let Err(error) = topics.create_mirrors(&survey).await {
+                // One topic that cannot be created must not keep a restarted copier from the others.
+                if survey.topics(&State::Mirroring).is_empty() {
+                    return Err(error);
+                }
             }
-        }
-        Ok(())
-    })?;
-    let records = Records::new(Mirror::new(options)?);
-    let (cuts, comparisons) = (Mirror::new(options)?, Mirror::new(options)?);
+            Ok(())
+        })
+    };
+    tokio::join!(
+        Box::pin(start),
+        Box::pin(even.prepare()),
+        Box::pin(odd.prepare())
+    )
+    .0?;
+    let (cuts, comparisons) = (topics.sibling()?, topics.sibling()?);
     tokio::select! {
         biased;
         never = Box::pin(topics.follow_topics(on_status)) => Ok(never),
         never = Box::pin(cuts.follow_groups()) => Ok(never),
         never = Box::pin(comparisons.follow_gaps()) => Ok(never),
-        never = Box::pin(records.run()) => Ok(never),
+        never = Box::pin(even.run()) => Ok(never),
+        never = Box::pin(odd.run()) => Ok(never),
     }
 }
 
 impl Mirror {
-    async fn pause(&self, result: Result<()>, context: &str) {
+    pub(super) async fn pause(&self, result: Result<()>, context: &str) {
         if let Err(error) = result {
             self.report(format!("{context}: {error}"));
         }
@@ -85,131 +88,14 @@ impl Mirror {
                     self.create_mirrors(&survey).await,
                     self.update_mirrors(&survey).await,
                 );
-                let status = self.status(&survey).await;
-                let published = self.publish(&status).await;
+                let mut status = self.status(&survey).await;
+                let published = self.publish(&mut status, &State::Mirroring).await;
                 on_status(Some(status));
                 created.and(updated).and(published)
             };
             let result = result.await;
             self.pause(result, "cannot follow the topics").await;
         }
-    }
-
-    async fn follow_groups(mut self) -> Infallible {
-        if self.options.groups.is_none() {
-            return std::future::pending().await;
-        }
-        let mut pending = None;
-        loop {
-            let result = self.advance_cut(&mut pending).await;
-            self.pause(result, "group offsets are not copied").await;
-        }
-    }
-
-    /// Commits the pending cut if the mirrors have reached it, and takes the next. `pending` has the survey from before its cut.
-    async fn advance_cut(&mut self, pending: &mut Option<(Survey, Cut)>) -> Result<()> {
-        let survey = self.survey().await?;
-        let mut committed = Ok(());
-        if let Some((before, cut)) = pending {
-            let is_same = |(name, old): (&Str, &Pair)| {
-                survey
-                    .0
-                    .get(name)
-                    .is_some_and(|new| (&new.state, &new.source) == (&old.state, &old.source))
-            };
-            if before.0.iter().all(is_same)
-                && cut
-                    .topics()
-                    .iter()
-                    .all(|topic| before.0.contains_key(topic))
-            {
-                let ends = self
-                    .destination
-                    .offsets(
-                        &Vec::from_iter(cut.ends.keys().cloned()),
-                        Edge::HighWatermark,
-                    )
-                    .await?;
-                let is_reached = cut.ends.iter().all(|(place, end)| ends[place] >= *end);
-                mutant!(OffsetsCopiedBeforeCut => is_reached = cut.groups.values().flatten().all(|(place, (offset, _))| ends[place] >= *offset));
-                if !is_reached {
-                    return Ok(());
-                }
-                committed = self.commit_cut(before, cut).await;
-            }
-        }
-        *pending = None;
-        // Any topic may hold the output of any group.
-        if let Some((name, _)) = survey
-            .0
-            .iter()
-            .find(|(_, pair)| matches!(pair.state, State::Missing | State::Stopped(_)))
-        {
-            return Err(Error::retriable(format!("{name} is not being mirrored")));
-        }
-        let mirrored = BTreeSet::from_iter(survey.topics(&State::Mirroring));
-        if !mirrored.is_empty() {
-            if let Some(name) = survey.topics(&State::Independent).first() {
-                return Err(Error::retriable(format!(
-                    "{name} is not a mirror in the destination: delete it there, or exclude it"
-                )));
-            }
-            let others = BTreeSet::from_iter(
-                self.source
-                    .topics
-                    .keys()
-                    .filter(|name| !mirrored.contains(*name))
-                    .cloned(),
-            );
-            let selected = self.options.topics.clone();
-            let topics: Filter = Arc::new(move |name| selected(name) && !others.contains(name));
-            let cut = self
-                .source
-                .cut(
-                    &topics,
-                    self.group_filter().as_ref(),
-                    self.options.interval * CUT_INTERVALS,
-                )
-                .await?;
-            *pending = Some((survey, cut));
-        }
-        committed
-    }
-
-    /// Returns the filter for the source's groups. Within one cluster, it leaves the copies out.
-    pub(super) fn group_filter(&self) -> Option<Filter> {
-        let (filter, prefix) = (self.options.groups.clone()?, self.options.prefix.clone());
-        let is_one_cluster = self.source.id == self.destination.id;
-        Some(Arc::new(move |name| {
-            filter(name) && !(is_one_cluster && name.starts_with(&prefix))
-        }))
-    }
-
-    /// Commits the offsets that differ in the destination. A cache would miss another copier's commit of an older cut.
-    async fn commit_cut(&mut self, survey: &Survey, cut: &Cut) -> Result<()> {
-        let names = Vec::from_iter(cut.groups.keys().cloned());
-        let mut result = Ok(());
-        for (group, current) in self
-            .destination
-            .group_offsets(&names, &self.options.topics)
-            .await?
-        {
-            let mut changed = cut.groups[&group].clone();
-            changed.retain(|place, offset| current.get(place) != Some(offset));
-            match self
-                .destination
-                .commit_copied(&group, &changed, &|topic| survey.0[topic].epoch)
-                .await
-            {
-                Ok(kept) if kept.is_empty() => {}
-                Ok(_) => self.report(format!(
-                    "group {group} is in use in the destination, and keeps its offsets there"
-                )),
-                Err(error) if error.kind == Kind::Retriable => return Err(error),
-                Err(error) => result = Err(error),
-            }
-        }
-        result
     }
 
     async fn follow_gaps(mut self) -> Infallible {

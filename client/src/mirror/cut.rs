@@ -1,13 +1,15 @@
 //! A cut: group offsets, and log ends below which all output for the consumed input is present and committed.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use highwater_core::wire::{Str, Uuid};
 
 use super::Filter;
 use super::cluster::{Cluster, Edge, Offsets};
-use super::error::{Error, Result};
+use super::error::{BACKOFF, Result};
 use super::groups::Groups;
+use super::progress::{Cause, Problem};
 use crate::io::clock;
 use crate::mirror_retry;
 
@@ -80,7 +82,29 @@ impl PendingCut {
         Ok(Some(Cut { groups, ends }))
     }
 
-    async fn drop_deleted(&mut self, cluster: &mut Cluster) -> Result<()> {
+    /// Polls, less and less often, for about `period`.
+    pub(super) async fn wait(
+        &mut self,
+        cluster: &mut Cluster,
+        period: Duration,
+    ) -> Result<Option<Cut>> {
+        let mut pause = BACKOFF;
+        loop {
+            let cut = self.poll(cluster).await?;
+            if cut.is_some() || pause > period {
+                return Ok(cut);
+            }
+            clock::sleep(pause).await;
+            pause *= 4;
+        }
+    }
+
+    pub(super) fn problem(&self) -> Option<Problem> {
+        let advice = "wait for its end, or leave that topic out with --exclude-topics";
+        Some(Cause::Transaction.with(format!("{}; {advice}", self.obstacle()?)))
+    }
+
+    pub(super) async fn drop_deleted(&mut self, cluster: &mut Cluster) -> Result<()> {
         let mut unlisted = self.ids.clone();
         unlisted.retain(|name, id| cluster.topics.get(name).is_none_or(|topic| topic.id != *id));
         for (name, id) in unlisted {
@@ -126,20 +150,6 @@ impl Cluster {
             unstable: written.clone(),
             written,
             obstacle: None,
-        })
-    }
-
-    /// Takes a cut, and waits for up to `timeout` for its transactions.
-    pub async fn cut(
-        &mut self,
-        topics: &Filter,
-        groups: Option<&Filter>,
-        timeout: std::time::Duration,
-    ) -> Result<Cut> {
-        let mut pending = self.begin_cut(topics, groups).await?;
-        mirror_retry!(timeout, {
-            let cut = pending.poll(self).await?;
-            cut.ok_or_else(|| Error::retriable(pending.obstacle().unwrap_or_default().to_owned()))
         })
     }
 }

@@ -48,8 +48,6 @@ pub struct Capacity {
     /// The brokers that can take a replica, including those that are down.
     pub brokers: i16,
     default: Durability,
-    /// The configs of a topic that sets none.
-    pub configs: Configs,
 }
 
 impl Capacity {
@@ -112,11 +110,7 @@ impl Cluster {
                     replicas: default.map_or(brokers.saturating_add(1), |(replicas, _)| replicas),
                     min_isr: min_isr(configs.get(MIN_ISR).map(String::as_str)),
                 };
-                return Ok(Capacity {
-                    brokers,
-                    default,
-                    configs,
-                });
+                return Ok(Capacity { brokers, default });
             }
         }
         Err(Error::retriable(format!(
@@ -181,7 +175,6 @@ mod tests {
             let capacity = Capacity {
                 brokers,
                 default: of(default),
-                configs: Configs::new(),
             };
             let chosen = capacity.choose(Some(of(source)), Overrides { replicas, min_isr });
             assert_eq!(chosen, of(expected), "{source:?} to {capacity:?}");

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use highwater_core::records::Header;
 use highwater_core::wire::Records;
 use highwater_core::wire::generated::FetchRequest;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
@@ -15,6 +16,9 @@ use crate::io::clock;
 
 /// The first version of Fetch that names a topic by its id, and so cannot read a recreated topic (KIP-516).
 const FETCH_BY_ID: i16 = 13;
+
+const PEEK_PARTITIONS: usize = 200;
+const PEEK_BYTES: i32 = 16 << 10;
 
 #[derive(Clone, Debug)]
 pub(super) struct Fetched {
@@ -31,7 +35,31 @@ fn is_throttled(result: &Result<Fetched>) -> bool {
         .is_err_and(|error| error.is(ErrorCode::ThrottlingQuotaExceeded))
 }
 
+fn first_rows(from: &Offsets) -> Vec<(Place, Offset)> {
+    from.iter()
+        .take(PEEK_PARTITIONS)
+        .map(|(place, offset)| (place.clone(), *offset))
+        .collect()
+}
+
+/// Returns the final results, and removes them from `from`. An empty partition may not have fitted, unless all are empty.
+fn take_answered(from: &mut Offsets, mut fetched: Results<Fetched>) -> Results<Fetched> {
+    let is_empty =
+        |result: &Result<Fetched>| result.as_ref().is_ok_and(|one| one.batches.is_empty());
+    if !fetched.values().all(is_empty) {
+        fetched.retain(|_, result| !is_empty(result));
+    }
+    for place in fetched.keys() {
+        from.remove(place);
+    }
+    fetched
+}
+
 impl Cluster {
+    fn budget(&self) -> i32 {
+        self.window.bytes().min(self.pace.max_fetch_bytes())
+    }
+
     /// Fetches one round of a copy, which is as large as the window and the rate limit allow.
     pub(super) async fn fetch_round(&mut self, from: Vec<(Place, Offset)>) -> Results<Fetched> {
         if from.is_empty() {
@@ -48,7 +76,7 @@ impl Cluster {
                 is_withheld |= fetched.batches.is_empty() && *offset < fetched.high_watermark;
             }
         }
-        let share = self.window.bytes() as usize / by_leader.len().max(1);
+        let share = self.budget() as usize / by_leader.len().max(1);
         self.window.fill = if by_leader.values().any(|bytes| *bytes > share / 2) {
             Fill::Full
         } else if is_withheld {
@@ -68,6 +96,9 @@ impl Cluster {
         partition_max_bytes: i32,
     ) -> Results<Fetched> {
         let mut results = Results::new();
+        if !self.pace.is_throttled() {
+            self.window.on_unthrottled();
+        }
         while !from.is_empty() {
             self.pace.wait().await;
             let fetched = self
@@ -96,9 +127,7 @@ impl Cluster {
         partition_max_bytes: i32,
     ) -> Results<Fetched> {
         // A caller that wants little of each partition gets a small response, which the connection keeps as its buffer.
-        let budget = (self.window.bytes())
-            .min(self.pace.max_fetch_bytes())
-            .min(partition_max_bytes.saturating_mul(32));
+        let budget = self.budget().min(partition_max_bytes.saturating_mul(32));
         let (partition_max_bytes, max_wait_ms) =
             (partition_max_bytes.min(budget), self.timeout_ms());
         let partition = |row: &Row<Offset>| FetchPartition {
@@ -164,6 +193,24 @@ impl Cluster {
         results.remove(place).expect("each row has a result")
     }
 
+    /// Returns the timestamps of the batches at these offsets, as far as they can be read in a short time and without a throttle.
+    pub(super) async fn first_timestamps(&mut self, mut from: Offsets) -> Vec<(Place, i64)> {
+        let (mut times, deadline) = (Vec::new(), clock::mono() + self.client.patience / 2);
+        while !from.is_empty() && !self.pace.is_throttled() && clock::mono() < deadline {
+            let fetched = self
+                .try_fetch(first_rows(&from), Edge::HighWatermark, PEEK_BYTES)
+                .await;
+            for (place, result) in take_answered(&mut from, fetched) {
+                let header = result.ok().and_then(|one| Header::parse(&one.batches));
+                times.extend(header.map(|header| (place, header.max_timestamp)));
+            }
+            if self.pace.is_limited() {
+                break;
+            }
+        }
+        times
+    }
+
     /// Returns what `inspect` makes of the first batches from each offset on. It holds one round of fetches at a time.
     pub async fn peek<T>(
         &mut self,
@@ -172,20 +219,10 @@ impl Cluster {
     ) -> BTreeMap<Place, Result<T>> {
         let mut results = Results::new();
         while !from.is_empty() {
-            let rows = from
-                .iter()
-                .take(200)
-                .map(|(place, offset)| (place.clone(), *offset))
-                .collect();
-            let fetched = self.fetch(rows, Edge::HighWatermark, 16 << 10).await;
-            let is_empty =
-                |result: &Result<Fetched>| result.as_ref().is_ok_and(|one| one.batches.is_empty());
-            let is_last_round = fetched.values().all(is_empty);
-            for (place, result) in fetched
-                .into_iter()
-                .filter(|(_, result)| is_last_round || !is_empty(result))
-            {
-                from.remove(&place);
+            let fetched = self
+                .fetch(first_rows(&from), Edge::HighWatermark, PEEK_BYTES)
+                .await;
+            for (place, result) in take_answered(&mut from, fetched) {
                 let result = result.map(|one| inspect(&place, &one.batches));
                 results.insert(place, result);
             }

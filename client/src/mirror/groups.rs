@@ -112,6 +112,16 @@ impl Cluster {
         groups: &[Str],
         topics: &Filter,
     ) -> Result<Groups> {
+        self.fetch_offsets(groups, topics, false).await
+    }
+
+    /// With `require_stable`, fails while a transaction has offsets of one of the groups.
+    pub(super) async fn fetch_offsets(
+        &mut self,
+        groups: &[Str],
+        topics: &Filter,
+        require_stable: bool,
+    ) -> Result<Groups> {
         let (mut found, role) = (Groups::new(), self.role);
         for groups in groups.chunks(GROUPS_PER_REQUEST) {
             let mut names =
@@ -141,6 +151,7 @@ impl Cluster {
             for (broker, groups) in coordinated {
                 let request = OffsetFetchRequest {
                     groups,
+                    require_stable,
                     ..Default::default()
                 };
                 for group in self
@@ -196,7 +207,7 @@ impl Cluster {
             .await
     }
 
-    async fn commit(
+    pub(super) async fn commit(
         &mut self,
         group: &Str,
         offsets: &GroupOffsets,

@@ -16,11 +16,15 @@ mod destination;
 mod durability;
 mod error;
 mod fetch;
+mod follow_groups;
 mod groups;
 mod listing;
 mod markers;
+mod move_group;
 mod pace;
+mod progress;
 mod promote;
+mod published;
 mod quiet;
 mod records;
 mod source;
@@ -40,8 +44,11 @@ pub use destination::Append;
 pub use durability::{Capacity, Durability, Overrides};
 pub use error::{Error, Kind, Result};
 pub use groups::{GroupOffsets, Groups};
+pub use move_group::{Direction, GroupsAhead};
 pub use pace::Pace;
+pub use progress::{Cause, Problem};
 pub use promote::Promotion;
+pub use published::Published;
 pub use source::{Chunk, Position, headers};
 pub use status::{Lag, PartitionStatus, TopicStatus};
 pub use survey::{State, Survey};
@@ -79,6 +86,7 @@ pub struct Mirror {
     pub source: Cluster,
     pub destination: Cluster,
     options: Options,
+    progress: progress::Shared,
 }
 
 impl Mirror {
@@ -95,6 +103,15 @@ impl Mirror {
             source,
             destination,
             options: options.clone(),
+            progress: progress::Shared::default(),
+        })
+    }
+
+    /// Returns connections for another loop of the same copier.
+    fn sibling(&self) -> Result<Self> {
+        Ok(Self {
+            progress: self.progress.clone(),
+            ..Self::new(&self.options)?
         })
     }
 

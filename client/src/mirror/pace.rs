@@ -63,6 +63,13 @@ impl Window {
         self.shrink(MIN_WINDOW);
     }
 
+    /// Restores the window of a caller that has no rounds in which it could grow.
+    pub(super) fn on_unthrottled(&mut self) {
+        if self.began.is_none() {
+            *self = Self::new(self.max);
+        }
+    }
+
     fn shrink(&mut self, min: i32) {
         self.bytes = (self.bytes / 4).max(min).min(self.bytes);
     }
@@ -92,6 +99,10 @@ impl Pace {
 
     fn times(&self) -> MutexGuard<'_, Times> {
         self.times.lock().expect("no holder panics")
+    }
+
+    pub(super) fn is_limited(&self) -> bool {
+        self.max_rate.is_some()
     }
 
     /// Limits a burst to the bytes of one second.

@@ -9,10 +9,11 @@ use highwater_core::wire::Str;
 
 use super::Mirror;
 use super::back::verified::{COPIED, PROMOTED, note};
-use super::cluster::{Cluster, Edge, Offsets, all};
+use super::cluster::{Cluster, Edge, Offsets, Place, all};
 use super::cut::Cut;
 use super::error::{Error, Kind, Result};
 use super::groups::is_active;
+use super::move_group::moved_subject;
 use super::survey::{Pair, State, Survey};
 use crate::mirror_retry;
 
@@ -127,7 +128,7 @@ impl Mirror {
             match pair.state {
                 State::Mirroring => _ = promotion.topics.insert(topic.clone(), pair.source.clone()),
                 State::Independent => promotion.obstacles.push(format!(
-                    "{topic} is not a mirror in the destination; exclude it if it has moved already"
+                    "{topic} is not a mirror in the destination; if it has moved already, use --exclude-topics {topic}"
                 )),
                 _ => {}
             }
@@ -162,9 +163,14 @@ impl Mirror {
                 self.finish_copy(&last, &mut survey).await
             )?);
         }
+        let is_final = promotion.obstacles.is_empty();
+        promotion.obstacles.extend(mirror_retry!(
+            timeout,
+            self.different_groups(&last, is_final).await
+        )?);
         promotion
-            .obstacles
-            .extend(mirror_retry!(timeout, self.different_groups(&last).await)?);
+            .warnings
+            .extend(mirror_retry!(timeout, self.reductions(&topics).await)?);
         for (name, group) in mirror_retry!(timeout, {
             self.source.refresh().await?;
             self.source.list_groups(groups.as_ref()).await
@@ -174,7 +180,7 @@ impl Mirror {
                     .warnings
                     .push(format!("share group {name} is not copied"));
             } else if is_active(&group) && last.groups.contains_key(&name) {
-                promotion.warnings.push(format!("group {name} still has members in the source, whose later commits will not be copied"));
+                promotion.warnings.push(format!("group {name} still has members in the source, whose later commits need `highwater mirror move-group`"));
             }
         }
         if promotion.obstacles.is_empty() {
@@ -338,7 +344,8 @@ impl Mirror {
         Ok(None)
     }
 
-    async fn different_groups(&mut self, last: &Cut) -> Result<Vec<String>> {
+    /// If `is_final`, the last offsets were just copied, so a group can differ only by offsets of its own.
+    async fn different_groups(&mut self, last: &Cut, is_final: bool) -> Result<Vec<String>> {
         self.destination.refresh().await?;
         let copied = self
             .destination
@@ -347,13 +354,34 @@ impl Mirror {
                 &self.options.topics,
             )
             .await?;
-        let different = last.groups.iter().filter_map(|(group, offsets)| {
-            let there = |place| copied[group].get(place).map(|(offset, _)| *offset);
-            let (place, (offset, _)) = offsets.iter().find(|(place, (offset, _))| there(*place) != Some(*offset))?;
-            let there = there(place).map_or_else(|| "has no offset".to_owned(), |offset| format!("at {offset}"));
-            Some(format!("group {group} is at offset {offset} of {place} in the source, and {there} in the destination"))
-        });
-        Ok(different.collect())
+        let mut different = Vec::new();
+        for (group, offsets) in &last.groups {
+            let there = |place: &Place| copied[group].get(place).map(|(offset, _)| *offset);
+            let mut unequal = offsets.clone();
+            unequal.retain(|place, (offset, _)| there(place) != Some(*offset));
+            if !unequal.is_empty() {
+                let moved = self.destination.read_notes(&moved_subject(group)).await?;
+                unequal.retain(|place, (offset, _)| {
+                    there(place).is_none()
+                        || moved.get(place).and_then(|note| note.parse().ok()) != Some(*offset)
+                });
+            }
+            let Some((place, (offset, _))) = unequal.pop_first() else {
+                continue;
+            };
+            let there = there(&place).map_or_else(
+                || "has no offset".to_owned(),
+                |offset| format!("at {offset}"),
+            );
+            let advice = match is_final {
+                true => {
+                    ": if it runs in the destination, leave it out with --exclude-groups, and otherwise use `highwater mirror move-group`"
+                }
+                false => "",
+            };
+            different.push(format!("group {group} is at offset {offset} of {place} in the source, and {there} in the destination{advice}"));
+        }
+        Ok(different)
     }
 
     /// Promotes the mirrors. Only a promotion without obstacles can keep a way back.

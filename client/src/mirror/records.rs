@@ -1,4 +1,6 @@
 //! The copier's loop for records. Each round fetches from all of the source's leaders, and then appends in the destination.
+//!
+//! Two such lanes share the partitions, so that one fetches while the other appends.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -12,10 +14,11 @@ use super::Mirror;
 use super::cluster::{Leader, Offsets, Place};
 use super::destination::Append;
 use super::error::{BACKOFF, Error, Kind, Result};
-use super::source::{Chunk, Position};
+use super::source::{Chunk, Position, headers};
 use super::survey::{State, Survey};
 use crate::io::{clock, entropy};
 
+const LANES: usize = 2;
 const PARTITIONS_PER_ROUND: usize = 1000;
 
 /// An idle partition is fetched less and less often, between these intervals.
@@ -35,8 +38,26 @@ struct Partition {
     idle: Duration,
 }
 
+fn lane_of(place: &Place) -> usize {
+    (place.0.bytes().map(usize::from).sum::<usize>() + place.1 as usize) % LANES
+}
+
+/// Returns a time that the record after this chunk is unlikely to precede.
+fn behind_since_ms(chunk: &Chunk) -> Option<i64> {
+    match chunk.next.end >= chunk.high_watermark {
+        true => Some(clock::wall_ms()),
+        false => headers(&chunk.batches)
+            .map(|(header, _)| header.max_timestamp)
+            .filter(|time| *time >= 0)
+            .last(),
+    }
+}
+
 pub(super) struct Records {
     mirror: Mirror,
+    lane: usize,
+    /// The source's metadata was just read.
+    is_prepared: bool,
     survey: Survey,
     partitions: BTreeMap<Place, Partition>,
     surveyed: Option<Duration>,
@@ -44,9 +65,23 @@ pub(super) struct Records {
 }
 
 impl Records {
-    pub(super) fn new(mirror: Mirror) -> Self {
+    pub(super) fn lanes(mirror: &Mirror) -> Result<[Self; LANES]> {
+        Ok([
+            Self::new(mirror.sibling()?, 0),
+            Self::new(mirror.sibling()?, 1),
+        ])
+    }
+
+    /// Connects to the source while the mirrors are created, which saves round trips at the start.
+    pub(super) async fn prepare(&mut self) {
+        self.is_prepared = self.mirror.source.refresh().await.is_ok();
+    }
+
+    fn new(mirror: Mirror, lane: usize) -> Self {
         Self {
             mirror,
+            lane,
+            is_prepared: false,
             survey: Survey::default(),
             partitions: BTreeMap::new(),
             surveyed: None,
@@ -57,6 +92,9 @@ impl Records {
     pub(super) async fn run(mut self) -> Infallible {
         loop {
             if let Err(error) = self.round().await {
+                for place in self.partitions.keys() {
+                    self.mirror.progress.lock().partition(place).error = Some(error.clone());
+                }
                 self.mirror.report(error);
                 self.surveyed = None;
                 clock::sleep(BACKOFF).await;
@@ -65,7 +103,10 @@ impl Records {
     }
 
     async fn update(&mut self) -> Result<()> {
-        self.survey = self.mirror.survey().await?;
+        if !std::mem::take(&mut self.is_prepared) {
+            self.mirror.source.refresh().await?;
+        }
+        self.survey = self.mirror.survey_destination().await?;
         let (mut before, destination) = (
             std::mem::take(&mut self.partitions),
             &self.mirror.destination,
@@ -76,6 +117,9 @@ impl Records {
             .source
             .places(&self.survey.topics(&State::Mirroring))
         {
+            if lane_of(&place) != self.lane {
+                continue;
+            }
             let destination = destination
                 .leader(&place)
                 .map(|leader| (destination.topics[&place.0].id, leader));
@@ -155,7 +199,20 @@ impl Records {
         self.on_failures(failed).await?;
         chunks.retain(|(place, _)| self.partitions.contains_key(place));
         self.flag_gaps(&chunks).await?;
+        let mut reached = BTreeMap::from_iter(
+            chunks
+                .iter()
+                .map(|(place, chunk)| (place.clone(), behind_since_ms(chunk))),
+        );
         let failed = self.append(chunks).await;
+        for (place, _) in &failed {
+            reached.remove(place);
+        }
+        for (place, time) in reached {
+            let mut progress = self.mirror.progress.lock();
+            let known = progress.partition(&place);
+            (known.error, known.behind_since_ms) = (None, time.or(known.behind_since_ms));
+        }
         self.on_failures(failed).await
     }
 
@@ -192,6 +249,9 @@ impl Records {
     async fn append(&mut self, chunks: Vec<(Place, Chunk)>) -> Vec<(Place, Error)> {
         let (mut rows, mut failed, now) = (Vec::new(), Vec::new(), clock::mono());
         let has_records = chunks.iter().any(|(_, chunk)| !chunk.batches.is_empty());
+        if has_records {
+            self.mirror.progress.lock().advanced = Some(now);
+        }
         for (place, chunk) in chunks {
             let (partition, end) = (self.partition(&place), chunk.next.end);
             let expected_end = partition
@@ -246,6 +306,7 @@ impl Records {
         }
         for (place, error) in failed {
             self.has_failed = true;
+            self.mirror.progress.lock().partition(&place).error = Some(error.clone());
             let Some(partition) = self.partitions.get_mut(&place) else {
                 continue;
             };

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use highwater_core::Offset;
-use highwater_core::records::Header;
 use highwater_core::wire::Str;
 
 use super::Mirror;
 use super::cluster::{Cluster, Edge, Offsets, Place};
 use super::error::Result;
+use super::progress::{Cause, Problem, Shared};
+use super::published::Published;
 use super::survey::{State, Survey};
 use crate::io::clock;
 
@@ -35,9 +36,31 @@ pub struct TopicStatus {
     pub topic: Str,
     pub state: State,
     pub partitions: Vec<PartitionStatus>,
+    /// The partitions that lag and make no progress. Only a running copier counts them.
+    pub stalled: usize,
+    pub problem: Option<Problem>,
+    /// When the copied group offsets were read.
+    pub offsets_time_ms: Option<i64>,
+    pub offsets_problem: Option<Problem>,
 }
 
 impl TopicStatus {
+    pub(super) fn new(topic: Str, state: State, partitions: Vec<PartitionStatus>) -> Self {
+        Self {
+            topic,
+            state,
+            partitions,
+            stalled: 0,
+            problem: None,
+            offsets_time_ms: None,
+            offsets_problem: None,
+        }
+    }
+
+    pub fn offsets_age_seconds(&self) -> Option<f64> {
+        Some((clock::wall_ms() - self.offsets_time_ms?).max(0) as f64 / 1000.0)
+    }
+
     pub fn lag(&self) -> Lag {
         let total = self
             .partitions
@@ -51,20 +74,11 @@ impl TopicStatus {
     }
 }
 
-impl Lag {
-    /// The group whose offset metadata, in partition 0 of each mirror, has the last measurement.
-    pub const GROUP: &str = "__highwater_mirror_lag";
-
-    /// Returns a published lag, unless the copier should have replaced it by now.
-    pub fn parse(note: &str, now_ms: i64) -> Option<Self> {
-        let mut numbers = note
-            .split(' ')
-            .map(|number| number.parse::<i64>().ok().filter(|number| *number >= 0));
-        let lag = Self {
-            records: numbers.next()?,
-            ms: numbers.next()?,
-        };
-        (now_ms <= numbers.next()??).then_some(lag)
+/// Returns the subject of the notes about topics in this state, and the command that copies them.
+fn copier_of(state: &State) -> (&'static str, &'static str) {
+    match state {
+        State::Promoted => ("back_lag", "back"),
+        _ => ("lag", "run"),
     }
 }
 
@@ -72,6 +86,7 @@ async fn measure(
     from: &mut Cluster,
     to: &mut Cluster,
     topics: &[Str],
+    progress: &Shared,
 ) -> BTreeMap<Str, Vec<PartitionStatus>> {
     let known = |results: BTreeMap<Place, Result<Offset>>| {
         Offsets::from_iter(
@@ -92,11 +107,16 @@ async fn measure(
     let mut next = known(from.each_offset(&behind, Edge::Start).await);
     next.iter_mut()
         .for_each(|(place, start)| *start = copied[place].max(*start));
-    let times = from
-        .peek(next.clone(), |_, bytes| {
-            Header::parse(bytes).map(|header| header.max_timestamp)
-        })
-        .await;
+    // A fetch spends the copier's quota, so only a partition that the copier has not read yet gets one.
+    let mut unread = next.clone();
+    unread.retain(|place, _| progress.lock().partition(place).behind_since_ms.is_none());
+    for (place, time) in from.first_timestamps(unread).await {
+        progress
+            .lock()
+            .partition(&place)
+            .behind_since_ms
+            .get_or_insert(time);
+    }
     let mut status = BTreeMap::<_, Vec<_>>::new();
     for place in places {
         let (end, copied) = (ends.get(&place).copied(), copied.get(&place).copied());
@@ -105,9 +125,9 @@ async fn measure(
             .zip(next.get(&place).copied().or(copied))
             .map(|(end, at)| end - at)
             .filter(|lag| *lag >= 0);
-        let ms = match times.get(&place) {
+        let ms = match progress.lock().partition(&place).behind_since_ms {
             _ if records == Some(0) => Some(0),
-            Some(Ok(Some(time @ 0..))) => Some((clock::wall_ms() - time).max(0)),
+            Some(time @ 0..) => Some((clock::wall_ms() - time).max(0)),
             _ => None,
         };
         status.entry(place.0).or_default().push(PartitionStatus {
@@ -127,6 +147,7 @@ impl Mirror {
             &mut self.source,
             &mut self.destination,
             &survey.topics(&State::Mirroring),
+            &self.progress,
         )
         .await;
         measured.extend(
@@ -134,30 +155,95 @@ impl Mirror {
                 &mut self.destination,
                 &mut self.source,
                 &survey.topics(&State::Promoted),
+                &Shared::default(),
             )
             .await,
         );
-        let topics = survey.0.iter().map(|(topic, pair)| TopicStatus {
-            topic: topic.clone(),
-            state: pair.state.clone(),
-            partitions: measured.remove(topic).unwrap_or_default(),
+        let topics = survey.0.iter().map(|(topic, pair)| {
+            TopicStatus::new(
+                topic.clone(),
+                pair.state.clone(),
+                measured.remove(topic).unwrap_or_default(),
+            )
         });
         topics.collect()
     }
 
-    pub(super) async fn publish(&mut self, status: &[TopicStatus]) -> Result<()> {
+    async fn published(&mut self, state: &State) -> Result<BTreeMap<Str, Published>> {
+        let notes = self
+            .destination
+            .read_notes(copier_of(state).0)
+            .await?
+            .into_iter();
+        Ok(notes
+            .map(|(place, note)| (place.0, Published::parse(&note, clock::wall_ms())))
+            .collect())
+    }
+
+    /// Adds what the copiers have published to a measurement.
+    pub async fn add_published(&mut self, status: &mut [TopicStatus]) -> Result<()> {
+        for state in [State::Mirroring, State::Promoted] {
+            if status.iter().all(|one| one.state != state) {
+                continue;
+            }
+            let mut notes = self.published(&state).await?;
+            let absent = Cause::NotCopying.with(format!(
+                "no `highwater mirror {}` has reported lately",
+                copier_of(&state).1
+            ));
+            for one in status.iter_mut().filter(|one| one.state == state) {
+                let note = notes.remove(&one.topic).unwrap_or_default();
+                let absent = (!note.is_current).then(|| absent.clone());
+                one.problem = note
+                    .problem
+                    .or(absent.clone())
+                    .filter(|_| one.lag().records != Some(0));
+                if self.options.groups.is_some() {
+                    one.offsets_time_ms = note.offsets_time_ms;
+                    one.offsets_problem = note.offsets_problem.or(absent);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds what this copier knows to the status of the topics in `state`, reports their problems, and publishes it.
+    pub(super) async fn publish(
+        &mut self,
+        status: &mut [TopicStatus],
+        state: &State,
+    ) -> Result<()> {
+        // An earlier or a second copier may have copied later offsets.
+        let published = self.published(state).await;
         let expiry = clock::wall_ms() + 3 * self.options.interval.as_millis() as i64 + 15_000;
-        let notes = status
-            .iter()
-            .filter(|one| one.state == State::Mirroring)
-            .map(|one| {
-                let Lag { records, ms } = one.lag();
-                (
-                    Place(one.topic.clone(), 0),
-                    format!("{} {} {expiry}", records.unwrap_or(-1), ms.unwrap_or(-1)),
-                )
-            });
-        let notes = notes.collect();
-        self.destination.write_notes("lag", notes).await
+        let mut notes = BTreeMap::new();
+        for one in status.iter_mut().filter(|one| one.state == *state) {
+            self.progress
+                .lock()
+                .explain(one, self.source.pace.is_throttled(), clock::mono());
+            let earlier = published
+                .as_ref()
+                .ok()
+                .and_then(|notes| notes.get(&one.topic)?.offsets_time_ms);
+            one.offsets_time_ms = one.offsets_time_ms.max(earlier);
+            notes.insert(Place(one.topic.clone(), 0), Published::encode(one, expiry));
+        }
+        let problems = status.iter().filter_map(|one| one.problem.as_ref());
+        if let Some(problem) = problems.min_by_key(|problem| !problem.is_failure()) {
+            self.report(&problem.text);
+        }
+        let is_copied = |topic: &Str| notes.contains_key(&Place(topic.clone(), 0));
+        self.progress
+            .lock()
+            .partitions
+            .retain(|place, _| is_copied(&place.0));
+        self.progress
+            .lock()
+            .offsets_time_ms
+            .retain(|topic, _| is_copied(topic));
+        published?;
+        self.destination
+            .write_notes(copier_of(state).0, Vec::from_iter(notes))
+            .await
     }
 }

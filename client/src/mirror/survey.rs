@@ -111,6 +111,11 @@ impl Mirror {
     /// Refreshes the metadata of both clusters, and returns the state of each selected topic.
     pub async fn survey(&mut self) -> Result<Survey> {
         self.source.refresh().await?;
+        self.survey_destination().await
+    }
+
+    /// As [`Self::survey`], with the source's metadata as it is.
+    pub(super) async fn survey_destination(&mut self) -> Result<Survey> {
         self.destination.refresh().await?;
         let is_one_cluster = self.source.id == self.destination.id;
         if is_one_cluster && self.options.prefix.is_empty() {

@@ -2,7 +2,7 @@
 import { h, notice, patch, query } from "./dom.js";
 import { duration } from "./format.js";
 
-const REFRESH_MS = 3000;
+export const REFRESH_MS = 3000;
 
 // Data that is older than this is marked, because a broker is slow to respond.
 const STALE_MS = 15000;

@@ -57,7 +57,7 @@ function content(topic, record, isSingle) {
       { class: "buttons" },
       record.value_bytes != null && button("Copy value", copy),
       button("Download", download),
-      actionButton("Produce again…", () => produceAgain(topic, record), { class: "small" }),
+      actionButton("Produce again…", () => produceAgain(topic, record), { class: "small produces" }),
       !isSingle && link("/topic", { name: topic, partition, offset, keys, values }, "Open this record"),
     ),
   );
@@ -137,7 +137,7 @@ function browse({ name: topic, partition, search, budget, from }) {
     const shown = list.children.length;
     const hidden = uncommitted(data);
     const isDone = data.offsets_left === "0";
-    if (isNewest && isDone && !shown && !search && !data.warnings.length) return empty("There are no records.", hidden || "Produce one, or follow the topic.");
+    if (isNewest && isDone && !shown && !search && !data.warnings.length) return empty("There are no records.", hidden || "Follow the topic to see new ones.");
     const left = `${count(data.offsets_left)} offsets are left.`;
     const older = `Newest first. ${isDone ? "This is the start of the log." : left} ${hidden}`;
     const end = isNewest ? older : isDone ? hidden || "This is the end of the log." : left;

@@ -1,8 +1,8 @@
 // The list of topics, and the page of one.
 import { actionButton, createTopic, produce, remove } from "./actions.js";
-import { get, live } from "./api.js";
+import { get, live, REFRESH_MS, repeat } from "./api.js";
 import { configs } from "./configs.js";
-import { badge, checkbox, currentParams, empty, filterBox, h, heading, link, notice, numberColumn, pager, setsParam, stats, table, tabs } from "./dom.js";
+import { badge, checkbox, currentParams, empty, filterBox, h, heading, link, notice, numberColumn, pager, patch, setsParam, stats, table, tabs } from "./dom.js";
 import { bounded, bytes, count, duration, rate } from "./format.js";
 import { groupList } from "./groups.js";
 import { noTopics } from "./overview.js";
@@ -10,7 +10,7 @@ import { records } from "./records.js";
 
 function topicName(row) {
   const problem = row.offline > 0 ? badge("bad", "offline") : row.short_of_replicas > 0 && badge("warn", "out of sync");
-  return [link("/topic", { name: row.topic }), " ", row.internal && badge("", "internal"), problem];
+  return [link("/topic", { name: row.topic }), " ", row.internal && badge("", "internal"), row.is_mirror && badge("", "mirror"), problem];
 }
 
 function bytesColumn(title, key, more) {
@@ -46,11 +46,33 @@ export function topics(params) {
   ];
 }
 
-function mirror({ state, problem, lag_records, lag_ms }) {
-  if (state === "promoted") return notice("warn", "The way back is open", "Retention and compaction are suspended until highwater mirror release.");
-  if (state === "stopped") return notice("bad", "This mirror has stopped", problem);
-  if (lag_records === null) return notice("warn", "Read-only mirror", "Its lag is unknown, because no copier has reported it lately.");
-  return stats(["Mirror", "Read-only"], ["Lag in records", count(lag_records)], ["Lag in time", lag_ms === null ? "unknown" : duration(lag_ms)]);
+function mirror({ state, source, problem, lag_records, lag_ms, offsets_age_ms, offsets_problem }) {
+  if (state === "promoted") return notice("warn", `The way back is open to ${source}`, "Retention and compaction are suspended until highwater mirror release.");
+  if (state === "stopped") return notice("bad", `This mirror of ${source} has stopped`, problem);
+  const known = (value, format) => (value === null ? "unknown" : format(value));
+  return [
+    stats(
+      ["Mirror", "Read-only", `of ${source}`],
+      ["Lag in records", known(lag_records, count)],
+      ["Lag in time", known(lag_ms, duration)],
+      ["Age of group offsets", known(offsets_age_ms, duration)],
+    ),
+    lag_records === null && !problem && notice("warn", null, "Its lag is unknown, because no copier has reported it lately."),
+    problem && notice("warn", "Records are held back", problem),
+    offsets_problem && notice("warn", "Group offsets are held back", offsets_problem),
+  ];
+}
+
+/** Shows a mirror's state above every tab. While it has the class `read-only`, the style sheet hides what offers to produce. */
+function mirrorBanner(name) {
+  const banner = h("div");
+  repeat(banner, REFRESH_MS, async () => {
+    // The tab below reports a failed request.
+    const data = await get("mirror", { name }).catch(() => ({}));
+    const isReadOnly = data.mirror && data.mirror.state !== "promoted";
+    patch(banner, h("div", { class: isReadOnly ? "read-only" : "" }, data.mirror && mirror(data.mirror)));
+  });
+  return banner;
 }
 
 function partitions({ name, page }) {
@@ -68,7 +90,7 @@ function partitions({ name, page }) {
       isTiered && bytesColumn("Remote size", "remote_bytes"),
       isTiered && bytesColumn("Upload lag", "upload_lag"),
     ];
-    return [data.mirror && mirror(data.mirror), table("Partitions", columns, data.rows), pager(data)];
+    return [table("Partitions", columns, data.rows), pager(data)];
   };
   return live(() => get("topic", { name, page }), render);
 }
@@ -83,7 +105,8 @@ export function topic(params) {
   ]);
   const tab = views.has(params.tab) ? params.tab : "records";
   return [
-    heading("Topic", name, actionButton("Produce", () => produce(name)), actionButton("Delete", () => remove("topic", name), { class: "destructive" })),
+    heading("Topic", name, actionButton("Produce", () => produce(name), { class: "produces" }), actionButton("Delete", () => remove("topic", name), { class: "destructive" })),
+    mirrorBanner(name),
     tabs({ name }, tab, { records: "Records", partitions: "Partitions", groups: "Groups", configs: "Configs" }),
     views.get(tab)(),
   ];

@@ -2,12 +2,12 @@
 //!
 //! "Source" and "destination" keep their meanings, so records flow from the destination to the source here.
 
+mod run;
 mod steps;
 pub(super) mod verified;
 mod writer;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::convert::Infallible;
 use std::time::Duration;
 
 use highwater_core::wire::Str;
@@ -21,7 +21,7 @@ use super::cluster::{Edge, Named, Offsets, Place, Row, all, by_topic};
 use super::compare::differs;
 use super::configs::TopicConfigs;
 use super::cut::Cut;
-use super::error::{BACKOFF, Error, Kind, Result};
+use super::error::{BACKOFF, Error, Result};
 use super::groups::is_active;
 use super::quiet::only;
 use super::survey::State;
@@ -53,13 +53,12 @@ pub struct WayBack {
 impl WayBack {
     pub async fn new(options: &Options) -> Result<Self> {
         let mut mirror = Mirror::new(options)?;
-        mirror.destination.pace = std::mem::take(&mut mirror.source.pace);
+        mirror.destination.pace = options.pace.clone();
         mirror_retry!(
             mirror.destination.retry_timeout(),
             mirror.destination.refresh().await
         )?;
-        let transactions =
-            Transactions::new(format!("highwater-mirror-back-{}", mirror.destination.id).into());
+        let transactions = Transactions::new(Self::transactional_id(&mirror.destination.id));
         Ok(Self {
             mirror,
             transactions,
@@ -71,60 +70,13 @@ impl WayBack {
         })
     }
 
-    pub fn topics(&self) -> Vec<Str> {
-        self.topics.keys().cloned().collect()
+    /// Returns the ID under which the copier of a destination cluster writes to the source.
+    pub fn transactional_id(cluster_id: &str) -> Str {
+        format!("highwater-mirror-back-{cluster_id}").into()
     }
 
-    /// Copies records, and group offsets at cuts, until the logs differ or another copier takes over.
-    pub async fn run(&mut self) -> Result<Infallible> {
-        let options = self.mirror.options.clone();
-        let mut cutter = Mirror::new(&options)?.destination;
-        let (sender, mut cuts) = tokio::sync::mpsc::channel(1);
-        let cutting = async {
-            while let Ok(permit) = sender.reserve().await {
-                match cutter
-                    .cut(
-                        &options.topics,
-                        options.groups.as_ref(),
-                        options.interval * 12,
-                    )
-                    .await
-                {
-                    Ok(cut) => permit.send(cut),
-                    Err(error) => {
-                        (options.report)(&format!("group offsets are not copied: {error}"))
-                    }
-                }
-                clock::sleep(options.interval).await;
-            }
-            std::future::pending().await
-        };
-        let copying = async {
-            let mut pending = None;
-            loop {
-                pending = pending.or_else(|| cuts.try_recv().ok());
-                let mut result = self.round().await;
-                if let Some(cut) = pending.take_if(|cut| result.is_ok() && self.has_reached(cut)) {
-                    result = self
-                        .commit(&cut)
-                        .await
-                        .map(|left| left.iter().for_each(|why| self.mirror.report(why)))
-                        .and(result);
-                }
-                match result.map_err(|error| self.on_error(error)) {
-                    Ok(true) => continue,
-                    Ok(false) => {}
-                    Err(error) if error.kind == Kind::Retriable => self.mirror.report(error),
-                    Err(error) => return Err(error),
-                }
-                clock::sleep(BACKOFF).await;
-            }
-        };
-        tokio::select! {
-            biased;
-            never = Box::pin(cutting) => never,
-            result = Box::pin(copying) => result,
-        }
+    pub fn topics(&self) -> Vec<Str> {
+        self.topics.keys().cloned().collect()
     }
 
     /// Copies the rest. Returns what keeps the applications from moving back, which is nothing once both sides are equal.
@@ -357,7 +309,7 @@ impl WayBack {
                 .and_then(|bytes| bytes.parse::<usize>().ok());
             let max_bytes = limit.map_or(MAX_BATCH_BYTES, |limit| MAX_BATCH_BYTES.min(limit / 2));
             let steps = match fetched.remove(&place).expect("each row has a result") {
-                Ok(fetched) => steps::plan(&place, fetched, from, max_bytes)?,
+                Ok(fetched) => steps::plan(&place, fetched, from, max_bytes, limit)?,
                 Err(error) if !error.is(ErrorCode::OffsetOutOfRange) => return Err(error),
                 Err(_) if padded == MAX_PADDED => continue,
                 Err(error) => match self.mirror.destination.offset(&place, Edge::Start).await? {
@@ -508,7 +460,7 @@ impl WayBack {
                 .iter()
                 .find(|(place, (offset, _))| there(place) > Some(*offset))
             {
-                left.push(format!("group {group} is further in {place} in the source than in the destination; reset it there, or exclude it"));
+                left.push(format!("group {group} is further in {place} in the source than in the destination, and keeps its offsets; if it still runs in the source, leave it out with --exclude-groups"));
             }
             offsets.retain(|place, new| {
                 topics(&place.0) && there(place) <= Some(new.0) && current.get(place) != Some(new)

@@ -78,11 +78,13 @@ impl Builder {
 }
 
 /// Returns the steps from offset `from` on. A batch has at most `max_bytes` of records, unless one record has more.
+/// `limit` is the source's `max.message.bytes`.
 pub(super) fn plan(
     place: &Place,
     mut fetched: Fetched,
     from: Offset,
     max_bytes: usize,
+    limit: Option<usize>,
 ) -> Result<VecDeque<Step>> {
     let mut committed = Committed::new(fetched.aborted);
     let mut builder = Builder {
@@ -103,7 +105,31 @@ pub(super) fn plan(
         } else {
             decode(place, &batch)?
         };
-        for record in records.into_iter().filter(|record| record.offset >= from) {
+        // Compressed again, a large record could outgrow the limit that its producer has met.
+        if !is_aborted
+            && records.iter().any(|record| size(record) > max_bytes)
+            && header.base_offset >= from
+            && header.count > header.last_offset_delta
+            && limit.is_none_or(|limit| batch.bytes().len() <= limit)
+        {
+            if !builder.fill_to(header.base_offset) {
+                break;
+            }
+            builder.flush();
+            builder.next = header.end_offset();
+            builder.steps.push_back(Step {
+                is_aborted,
+                batch: Some(batch.bytes().clone()),
+                end: builder.next,
+            });
+            continue;
+        }
+        for mut record in records.into_iter().filter(|record| record.offset >= from) {
+            // An aborted record only has to take its offset.
+            if is_aborted && size(&record) > max_bytes {
+                (record.key, record.value) = (Some(Bytes::new()), None);
+                record.headers.clear();
+            }
             if !builder.fill_to(record.offset) {
                 break 'batches;
             }
@@ -143,5 +169,44 @@ pub(super) fn pad(from: Offset, start: Offset, max_bytes: usize) -> Step {
         is_aborted: false,
         batch: Some(batch),
         end: from + count,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_core::records::build::with_header;
+    use highwater_core::records::{HEADER_LEN, Header};
+
+    use super::*;
+
+    #[test]
+    fn a_large_record_is_not_compressed_again() {
+        let record = Record {
+            value: Some(vec![7; 3000].into()),
+            ..Record::default()
+        };
+        let framed = batch(&[record], Producer::NONE, Compression::Snappy);
+        // librdkafka writes one snappy block, without the 20 bytes of Java's framing.
+        let bare = with_header(&Header::parse(&framed).unwrap(), &framed[HEADER_LEN + 20..])
+            .bytes()
+            .clone();
+        let fetched = Fetched {
+            batches: bare.clone(),
+            start: 0,
+            high_watermark: 1,
+            aborted: Vec::new(),
+        };
+        let steps = plan(
+            &Place("t".into(), 0),
+            fetched,
+            0,
+            bare.len() / 2,
+            Some(bare.len()),
+        )
+        .unwrap();
+        assert_eq!(
+            Vec::from_iter(steps.into_iter().map(|step| (step.batch, step.end))),
+            [(Some(bare), 1)]
+        );
     }
 }

@@ -1,0 +1,223 @@
+//! Moves one stopped group between the clusters, and finds the groups that have read on in one of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_core::wire::Str;
+
+use super::back::verified::{COPIED, note};
+use super::cluster::{Cluster, Edge, Offsets};
+use super::error::{Error, Result};
+use super::groups::{GroupOffsets, Groups, is_active};
+use super::quiet::only;
+use super::survey::{State, Survey};
+use super::{Filter, Mirror};
+use crate::io::clock;
+use crate::mirror_retry;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Direction {
+    ToDestination,
+    ToSource,
+}
+
+/// By topic, the groups that are further in one cluster than in the other.
+#[derive(Default, Debug)]
+pub struct GroupsAhead {
+    /// Only for promoted topics, because the copier follows the others.
+    pub in_source: BTreeMap<Str, BTreeSet<Str>>,
+    pub in_destination: BTreeMap<Str, BTreeSet<Str>>,
+}
+
+/// Returns the subject of the notes that have a group's offsets at its move. With them, a promotion tells a move from a trial run.
+pub(super) fn moved_subject(group: &str) -> String {
+    format!("moved_{group}")
+}
+
+fn ahead(one: &Groups, other: &Groups) -> BTreeMap<Str, BTreeSet<Str>> {
+    let mut found = BTreeMap::<_, BTreeSet<_>>::new();
+    for (group, offsets) in one {
+        for (place, (offset, _)) in offsets {
+            let there = other.get(group).and_then(|offsets| offsets.get(place));
+            if there.is_none_or(|(there, _)| there < offset) {
+                found
+                    .entry(place.0.clone())
+                    .or_default()
+                    .insert(group.clone());
+            }
+        }
+    }
+    found
+}
+
+/// Returns all offsets of a group, or an error if it is running.
+async fn stopped_offsets(cluster: &mut Cluster, group: &Str) -> Result<GroupOffsets> {
+    let (groups, any): (_, Filter) = ([group.clone()], Arc::new(|_| true));
+    mirror_retry!(cluster.retry_timeout(), {
+        cluster.refresh().await?;
+        if let Some(listed) = cluster.list_groups(Some(&only(&groups))).await?.get(group) {
+            if listed.protocol_type == "share" {
+                return Err(Error::fatal(format!(
+                    "{group} is a share group, which cannot be moved"
+                )));
+            }
+            if is_active(listed) {
+                return Err(has_members(group, cluster));
+            }
+        }
+        let found = cluster.fetch_offsets(&groups, &any, true).await?;
+        Ok(found
+            .into_values()
+            .flatten()
+            .filter(|(_, (offset, _))| *offset >= 0)
+            .collect())
+    })
+}
+
+fn has_members(group: &Str, cluster: &Cluster) -> Error {
+    Error::fatal(format!(
+        "group {group} has members in {}: stop them, and try again",
+        cluster.role
+    ))
+}
+
+/// Fails unless the logs reach these offsets, because a consumer beyond a log's end falls back to `auto.offset.reset`.
+async fn check_reached(cluster: &mut Cluster, offsets: &Offsets) -> Result<()> {
+    cluster.refresh().await?;
+    let ends = cluster
+        .offsets(
+            &Vec::from_iter(offsets.keys().cloned()),
+            Edge::HighWatermark,
+        )
+        .await?;
+    match offsets
+        .iter()
+        .find(|(place, offset)| ends[*place] < **offset)
+    {
+        Some((place, offset)) => Err(Error::retriable(format!(
+            "the group is at offset {offset} of {place}, which ends at {} in {}: let the copier catch up, and try again",
+            ends[place], cluster.role
+        ))),
+        None => Ok(()),
+    }
+}
+
+impl Mirror {
+    pub async fn groups_ahead(&mut self, survey: &Survey) -> Result<GroupsAhead> {
+        let promoted = survey.topics(&State::Promoted);
+        let topics = only(&[survey.topics(&State::Mirroring), promoted.clone()].concat());
+        // The destination first, so that a copied offset is never ahead of its original.
+        let here = self
+            .destination
+            .all_group_offsets(self.options.groups.as_ref(), &topics)
+            .await?;
+        let there = self
+            .source
+            .all_group_offsets(self.group_filter().as_ref(), &topics)
+            .await?;
+        let mut in_source = ahead(&there, &here);
+        in_source.retain(|topic, _| promoted.contains(topic));
+        Ok(GroupsAhead {
+            in_source,
+            in_destination: ahead(&here, &there),
+        })
+    }
+
+    fn sides(&mut self, direction: Direction) -> (&mut Cluster, &mut Cluster) {
+        match direction {
+            Direction::ToDestination => (&mut self.source, &mut self.destination),
+            Direction::ToSource => (&mut self.destination, &mut self.source),
+        }
+    }
+
+    /// Commits a stopped group's offsets in the other cluster, and returns them. It lowers an offset there only if `may_rewind`.
+    pub async fn move_group(
+        &mut self,
+        group: &Str,
+        direction: Direction,
+        quiet_period: Duration,
+        may_rewind: bool,
+    ) -> Result<Offsets> {
+        let (from, _) = self.sides(direction);
+        let before = stopped_offsets(from, group).await?;
+        let (role, timeout) = (from.role, from.retry_timeout());
+        let moved = self.movable(before.clone()).await?;
+        if moved.is_empty() {
+            return Err(Error::fatal(format!(
+                "group {group} has no offsets in the selected topics in {role}"
+            )));
+        }
+        let offsets = Offsets::from_iter(
+            moved
+                .iter()
+                .map(|(place, (offset, _))| (place.clone(), *offset)),
+        );
+        let (from, to) = self.sides(direction);
+        // A consumer that assigns its own partitions, as Flink does, is no member.
+        clock::sleep(quiet_period).await;
+        mirror_retry!(timeout, check_reached(to, &offsets).await)?;
+        if stopped_offsets(from, group).await? != before {
+            return Err(Error::fatal(format!(
+                "group {group} still commits offsets in {role}: stop it, and try again"
+            )));
+        }
+        for (place, (there, _)) in stopped_offsets(to, group).await? {
+            if let Some(offset) = offsets
+                .get(&place)
+                .filter(|offset| **offset < there && !may_rewind)
+            {
+                return Err(Error::fatal(format!(
+                    "group {group} is at offset {there} of {place} in {}, and only at {offset} in {role}, so it may have moved already; --rewind makes it read those records again",
+                    to.role
+                )));
+            }
+        }
+        mirror_retry!(timeout, {
+            to.refresh().await?;
+            // As the group's own offsets, so that no older cut replaces them.
+            match to.commit(group, &moved, &|_| -1).await?.is_empty() {
+                true => Ok(()),
+                false => Err(has_members(group, to)),
+            }
+        })?;
+        mirror_retry!(timeout, {
+            self.destination.refresh().await?;
+            let mut noted = offsets.clone();
+            if direction == Direction::ToSource {
+                noted.values_mut().for_each(|offset| *offset = -1);
+            }
+            note(&mut self.destination, &moved_subject(group), &noted).await
+        })?;
+        Ok(offsets)
+    }
+
+    /// Returns the offsets in the selected topics, or an error if one may mean another record in the other cluster.
+    async fn movable(&mut self, mut offsets: GroupOffsets) -> Result<GroupOffsets> {
+        let timeout = self.source.retry_timeout();
+        let (survey, mut promoted) = (mirror_retry!(timeout, self.survey().await)?, Vec::new());
+        for topic in BTreeSet::from_iter(offsets.keys().map(|place| place.0.clone())) {
+            let pair = survey
+                .0
+                .get(&topic)
+                .filter(|pair| self.source.identity(&topic).as_ref() == Some(&pair.source));
+            match pair.map(|pair| &pair.state) {
+                _ if !(self.options.topics)(&topic) => {
+                    self.report(format!("the group's offsets in {topic} are left out"))
+                }
+                Some(State::Mirroring) => {}
+                Some(State::Promoted) => promoted.push(topic),
+                _ => {
+                    return Err(Error::fatal(format!(
+                        "the group reads {topic}, which is neither being mirrored nor promoted with a way back; --exclude-topics {topic} moves it without those offsets"
+                    )));
+                }
+            }
+        }
+        if !promoted.is_empty() {
+            mirror_retry!(timeout, self.verify_since(COPIED, &promoted).await)?;
+        }
+        offsets.retain(|place, _| (self.options.topics)(&place.0));
+        Ok(offsets)
+    }
+}
