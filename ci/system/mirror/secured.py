@@ -10,6 +10,8 @@ TO_MIRROR = ["Alter Cluster", "Create Topic:orders", "Read Topic:orders", "Alter
              "Describe Topic:*", "Read Group:*", "Describe TransactionalId:*"]
 TO_GO_BACK = ["Write Topic:orders", "Delete Topic:orders", "Alter Topic:orders", "Read Group:*",
               "Write TransactionalId:highwater-mirror-back-*"]
+TO_RESTORE = ["Alter Cluster", "AlterConfigs Cluster", "Read Group:restored.billing",
+              *(f"{operation} Topic:restored.orders" for operation in ("Create", "Read", "AlterConfigs"))]
 
 
 def login(rig: Rig, node: Secured, user: str) -> str:
@@ -28,7 +30,7 @@ def grant(node: Secured, user: str, rights: list[str]) -> None:
 
 def run(rig: Rig) -> dict[str, object]:
     kafka = rig.enter_context(secured_node.start(None, rig.directory / "old", ["reader"]))
-    highwater = rig.enter_context(secured_node.start(rig.binary, rig.directory / "new", ["copier", "nobody"]))
+    highwater = rig.enter_context(secured_node.start(rig.binary, rig.directory / "new", ["restorer", "copier", "nobody"]))
     for node, user, rights in (kafka, "reader", TO_READ), (highwater, "copier", TO_MIRROR):
         with node.connect("admin") as admin:
             create_topics(admin, "barrier")
@@ -42,7 +44,8 @@ def run(rig: Rig) -> dict[str, object]:
     old.run(f"quotas set --user shop producer_byte_rate=123456 {old_admin}")
 
     old.run(f"backup create backup --topics orders --command-config {login(rig, kafka, 'reader')}")
-    new.run(f"restore backup --prefix restored. --quotas {new_admin}")
+    grant(highwater, "restorer", TO_RESTORE)
+    new.run(f"restore backup --prefix restored. --quotas --command-config {login(rig, highwater, 'restorer')}")
     new.run(f"mirror copy-acls {source} {new_admin}")
     require(new.run(f"consume restored.orders -g restored.billing -n 1 {new_admin}") == "b\n", "the backup of Kafka was not restored")
     require("123456" in new.run(f"quotas list {new_admin}"), "the quota was not restored")
