@@ -131,14 +131,7 @@ impl Run {
                     Error::retriable(format!("the cluster returns no records of {}", waiting[0]))
                 })
             });
-            self.meter.report(|| {
-                let done = total.saturating_sub(offsets_left(&self.draft, pass));
-                format!(
-                    "copied {done} of {total} offsets ({} in this run){}",
-                    units::bytes(self.draft.added_bytes.into()),
-                    waiting_for(failure.as_ref())
-                )
-            });
+            self.report(pass, total, waiting.len(), failure.as_ref());
             if let Some(error) = failure {
                 error
                     .back_off(&mut deadline, self.cluster.retry_timeout())
@@ -154,6 +147,17 @@ impl Run {
             }
         }
         Ok(compacted)
+    }
+
+    fn report(&mut self, pass: &Pass, total: u64, partitions: usize, failure: Option<&Error>) {
+        self.meter.report(|| {
+            format!(
+                "copied {} of {total} offsets ({} in this run), partitions left: {partitions}{}",
+                total.saturating_sub(offsets_left(&self.draft, pass)),
+                units::bytes(self.draft.added_bytes.into()),
+                waiting_for(failure)
+            )
+        });
     }
 
     fn position(&mut self, place: &Place) -> Position {
