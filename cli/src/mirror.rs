@@ -3,7 +3,9 @@
 pub(crate) mod access;
 mod check;
 mod metrics;
+mod move_group;
 mod promote;
+mod rights;
 pub(crate) mod selection;
 mod status;
 
@@ -15,12 +17,14 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use highwater_client::Config;
-use highwater_client::mirror::{self, Cluster, Mirror, Options, WayBack};
+use highwater_client::mirror::{
+    self, Cluster, Filter, Mirror, Options, Overrides, Pace, Report, WayBack,
+};
 use highwater_io_real::process;
 
 use crate::out::{Failure, escape};
 use crate::reach::Reach;
-use crate::time;
+use crate::{time, units};
 use selection::Selection;
 
 /// How long the same message is not printed again, and how many messages are remembered for that.
@@ -46,6 +50,26 @@ struct Source {
 }
 
 impl Source {
+    fn options(
+        &self,
+        reach: &Reach,
+        topics: Filter,
+        groups: Option<Filter>,
+    ) -> Result<Options, Failure> {
+        Ok(Options {
+            source: self.config(reach)?,
+            destination: reach.config()?,
+            topics,
+            groups,
+            prefix: String::new(),
+            durability: Overrides::default(),
+            pace: Pace::default(),
+            interval: Duration::from_secs(5),
+            fetch_bytes: Cluster::FETCH_BYTES,
+            report: reporter(),
+        })
+    }
+
     fn config(&self, reach: &Reach) -> Result<Config, Failure> {
         reach
             .other_cluster(&self.source, self.source_config.clone())
@@ -63,17 +87,8 @@ struct Link {
 
 impl Link {
     fn options(&self, reach: &Reach) -> Result<Options, Failure> {
-        Ok(Options {
-            source: self.source.config(reach)?,
-            destination: reach.config()?,
-            topics: self.selection.topics(),
-            groups: self.selection.groups(),
-            prefix: String::new(),
-            replicas: -1,
-            interval: Duration::from_secs(5),
-            fetch_bytes: Cluster::FETCH_BYTES,
-            report: reporter(),
-        })
+        self.source
+            .options(reach, self.selection.topics(), self.selection.groups())
     }
 
     fn open(&self, reach: &Reach) -> Result<Mirror, Failure> {
@@ -81,17 +96,38 @@ impl Link {
     }
 }
 
+#[derive(Args, Debug)]
+pub(crate) struct Replication {
+    /// The replication factor of new topics [default: the higher of the source's and this cluster's default, at most the brokers].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+    replicas: Option<i16>,
+    /// The min.insync.replicas of new topics [default: the higher of the source's and this cluster's default, as the replicas allow].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+    min_insync_replicas: Option<i16>,
+}
+
+impl Replication {
+    pub(crate) fn overrides(&self) -> Overrides {
+        Overrides {
+            replicas: self.replicas,
+            min_isr: self.min_insync_replicas,
+        }
+    }
+}
+
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// List what in the source would not work in Highwater, or is not copied. Exits with 1 if something prevents a move.
+    /// List what would not work in this cluster or is not copied, and the missing rights in both clusters. Exits with 1 if something prevents a move.
     Check(Link),
     /// Copy topics and group offsets into read-only mirrors, until Ctrl-C or SIGTERM.
     Run {
         #[command(flatten)]
         link: Link,
-        /// The replication factor of new mirrors [default: the broker's default.replication.factor].
-        #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
-        replicas: Option<i16>,
+        #[command(flatten)]
+        replication: Replication,
+        /// Fetch at most this many bytes a second, such as 20MB.
+        #[arg(long, value_name = "SIZE", value_parser = rate)]
+        max_rate: Option<u64>,
         /// How often to copy group offsets and configs, and to look for new topics.
         #[arg(long, value_name = "DURATION", value_parser = period, default_value = "5s")]
         interval: Duration,
@@ -99,7 +135,7 @@ enum Command {
         #[arg(long, value_name = "HOST:PORT")]
         metrics: Option<String>,
     },
-    /// Show each topic's state, and its lag in records and seconds. Exits with 1 if a mirror has stopped.
+    /// Show each topic's state, its lag, and the age of its copied group offsets. Exits with 1 if the copier is blocked.
     Status {
         #[command(flatten)]
         link: Link,
@@ -107,12 +143,14 @@ enum Command {
         #[arg(long)]
         partitions: bool,
     },
-    /// Compare the committed records of both sides. Exits with 1 if they differ.
+    /// Compare the committed records of both sides. Exits with 1 if they differ, or if group offsets are blocked.
     Verify(Link),
     /// Add the source's ACLs to this cluster.
     CopyAcls(Source),
     /// Set the source's quotas in this cluster.
     CopyQuotas(Source),
+    /// Copy one stopped group's offsets to this cluster, or back to the source.
+    MoveGroup(move_group::MoveGroup),
     /// Make mirrors writable. Refuses while anything is missing, or the source is still written to.
     Promote(promote::Promote),
     /// Copy what was written since the promotion back to the source, at equal offsets, until Ctrl-C or SIGTERM.
@@ -125,6 +163,9 @@ enum Command {
         /// With --finish: how long nothing may be written or committed.
         #[arg(long, value_name = "DURATION", value_parser = period, default_value = "10s", requires = "finish")]
         quiet_period: Duration,
+        /// Fetch at most this many bytes a second, such as 20MB.
+        #[arg(long, value_name = "SIZE", value_parser = rate)]
+        max_rate: Option<u64>,
     },
     /// Close the way back of promoted topics, so that retention and compaction resume.
     Release(selection::Topics),
@@ -137,6 +178,13 @@ fn period(text: &str) -> Result<Duration, String> {
         .contains(&period)
         .then_some(period)
         .ok_or_else(|| "must be from 100ms to 1h".to_owned())
+}
+
+pub(crate) fn rate(text: &str) -> Result<u64, String> {
+    match units::size(text)? {
+        ..1000 => Err("must be at least 1KB; write a rate such as 20MB".to_owned()),
+        rate => Ok(rate),
+    }
 }
 
 impl From<mirror::Error> for Failure {
@@ -156,7 +204,8 @@ pub(crate) fn progress(text: &str) {
     );
 }
 
-fn reporter() -> Arc<dyn Fn(&str) + Send + Sync> {
+/// Returns a function that prints progress, and repeats a line at most once a minute.
+pub(crate) fn reporter() -> Report {
     let printed = Mutex::new(BTreeMap::<String, Instant>::new());
     Arc::new(move |text| {
         let mut printed = printed.lock().expect("printing does not panic");
@@ -183,28 +232,51 @@ async fn until_terminated<T>(
     }
 }
 
+async fn run(
+    options: &Options,
+    selection: &Selection,
+    metrics: Option<&str>,
+) -> Result<(), Failure> {
+    let (page, mut source) = (metrics::serve(metrics).await?, Mirror::new(options)?.source);
+    let on_status = |status| page.update(status);
+    // A hidden topic must not keep a restarted copier from the others. The copier itself reports a source that is down.
+    let warnings = async {
+        if source.refresh().await.is_ok() {
+            selection.warn_of_omissions(&mut source).await;
+        }
+        drop(source);
+        std::future::pending().await
+    };
+    tokio::select! {
+        biased;
+        result = until_terminated(mirror::run(options, &on_status)) => result,
+        never = Box::pin(warnings) => never,
+    }
+}
+
 pub(crate) async fn mirror(Arguments { command, reach }: Arguments) -> Result<(), Failure> {
     let out = &mut reach.out();
     let result = match command {
-        Command::Check(link) => check::check(&link.options(&reach)?, out).await,
+        Command::Check(link) => check::check(link.open(&reach)?, &link.selection, out).await,
         Command::Run {
             link,
-            replicas,
+            replication,
+            max_rate,
             interval,
             metrics,
         } => {
             let options = Options {
-                replicas: replicas.unwrap_or(-1),
+                durability: replication.overrides(),
+                pace: Pace::new(max_rate),
                 interval,
                 ..link.options(&reach)?
             };
-            let page = metrics::serve(metrics.as_deref()).await?;
-            until_terminated(mirror::run(&options, &|status| page.update(status))).await
+            run(&options, &link.selection, metrics.as_deref()).await
         }
         Command::Status { link, partitions } => {
-            status::status(link.open(&reach)?, partitions, out).await
+            status::status(link.open(&reach)?, &link.selection, partitions, out).await
         }
-        Command::Verify(link) => status::verify(link.open(&reach)?, out).await,
+        Command::Verify(link) => status::verify(link.open(&reach)?, &link.selection, out).await,
         Command::CopyAcls(source) => {
             access::copy_acls(
                 &mut source.config(&reach)?.client()?,
@@ -221,13 +293,19 @@ pub(crate) async fn mirror(Arguments { command, reach }: Arguments) -> Result<()
             )
             .await
         }
+        Command::MoveGroup(command) => move_group::move_group(&reach, command, out).await,
         Command::Promote(command) => promote::promote(&reach, command, out).await,
         Command::Back {
             link,
             finish,
             quiet_period,
+            max_rate,
         } => {
-            let mut way = WayBack::new(&link.options(&reach)?).await?;
+            let options = Options {
+                pace: Pace::new(max_rate),
+                ..link.options(&reach)?
+            };
+            let mut way = WayBack::new(&options).await?;
             match finish {
                 true => promote::finish_way_back(way, quiet_period, out).await,
                 false => {

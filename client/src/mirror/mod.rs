@@ -13,10 +13,18 @@ mod configs;
 mod copier;
 mod cut;
 mod destination;
+mod durability;
 mod error;
+mod fetch;
+mod follow_groups;
 mod groups;
+mod listing;
 mod markers;
+mod move_group;
+mod pace;
+mod progress;
 mod promote;
+mod published;
 mod quiet;
 mod records;
 mod source;
@@ -31,11 +39,16 @@ pub use cluster::{Cluster, Edge, Offsets, Place};
 pub use compare::Comparison;
 pub use configs::{Configs, TopicConfigs};
 pub use copier::run;
-pub use cut::Cut;
+pub use cut::{Cut, PendingCut};
 pub use destination::Append;
+pub use durability::{Capacity, Durability, Overrides};
 pub use error::{Error, Kind, Result};
 pub use groups::{GroupOffsets, Groups};
+pub use move_group::{Direction, GroupsAhead};
+pub use pace::Pace;
+pub use progress::{Cause, Problem};
 pub use promote::Promotion;
+pub use published::Published;
 pub use source::{Chunk, Position, headers};
 pub use status::{Lag, PartitionStatus, TopicStatus};
 pub use survey::{State, Survey};
@@ -44,6 +57,9 @@ use crate::Config;
 
 /// Selects topics or groups by their names in the source.
 pub type Filter = Arc<dyn Fn(&str) -> bool + Send + Sync>;
+
+/// Receives progress and problems, as sentences for the operator.
+pub type Report = Arc<dyn Fn(&str) + Send + Sync>;
 
 /// What to copy, from where and to where.
 #[derive(Clone)]
@@ -55,14 +71,14 @@ pub struct Options {
     pub groups: Option<Filter>,
     /// Precedes the names of topics and groups in the destination.
     pub prefix: String,
-    /// The replication factor of new mirrors, or -1 for the destination's default.
-    pub replicas: i16,
+    /// For new mirrors.
+    pub durability: Overrides,
     /// The time between cuts, and between searches for new topics.
     pub interval: Duration,
     /// The limit on the bytes of one round of fetches. Each leader may exceed it by one batch.
     pub fetch_bytes: i32,
-    /// Receives progress and problems, as sentences for the operator.
-    pub report: Arc<dyn Fn(&str) + Send + Sync>,
+    pub pace: Pace,
+    pub report: Report,
 }
 
 /// Connections to both clusters.
@@ -70,6 +86,7 @@ pub struct Mirror {
     pub source: Cluster,
     pub destination: Cluster,
     options: Options,
+    progress: progress::Shared,
 }
 
 impl Mirror {
@@ -77,11 +94,24 @@ impl Mirror {
         let mut source = Cluster::new(&options.source, "the source", "")?;
         let mut destination =
             Cluster::new(&options.destination, "the destination", &options.prefix)?;
-        (source.fetch_bytes, destination.fetch_bytes) = (options.fetch_bytes, options.fetch_bytes);
+        for cluster in [&mut source, &mut destination] {
+            cluster.window = pace::Window::new(options.fetch_bytes);
+            cluster.report = options.report.clone();
+        }
+        source.pace = options.pace.clone();
         Ok(Self {
             source,
             destination,
             options: options.clone(),
+            progress: progress::Shared::default(),
+        })
+    }
+
+    /// Returns connections for another loop of the same copier.
+    fn sibling(&self) -> Result<Self> {
+        Ok(Self {
+            progress: self.progress.clone(),
+            ..Self::new(&self.options)?
         })
     }
 
