@@ -10,7 +10,7 @@
   growth     from one pod to three
   upgrade    from the pods of the last release's chart
   sasl, sasl-tls
-             logins, ACLs and the console
+             logins, ACLs, the console and the backup's CronJob
   external   a client outside the pods' network, with TLS
   dashboard  the dashboard's queries, in Prometheus
 

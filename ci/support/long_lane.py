@@ -78,7 +78,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "azure"), ("tiering", "jepsen"), ("tiering", "upgrade")],
     "mirror": lambda: [("sim", "--workload", "mirror", "--seeds", "200"),
-                       *(("mirror", part) for part in ("pages", "streams", "backup", "secured", "memory"))],
+                       *(("mirror", part) for part in ("pages", "streams", "backup", "secured", "production", "memory"))],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
     "services": lambda: SERVICES_ONE_SEED + SERVICES_MORE_SEEDS,
 }

@@ -1,4 +1,4 @@
-"""SASL and the console, as the chart sets them up."""
+"""SASL, the console and backups, as the chart sets them up."""
 import contextlib
 import http.client
 import json
@@ -47,6 +47,26 @@ class Console(Pod):
             response = connection.getresponse()
             self.cookie = response.getheader("Set-Cookie", self.cookie).partition(";")[0]
             return response.status, response.read().decode()
+
+
+class Backup(Pod):
+    """One run of the CronJob."""
+
+    def create(self) -> None:
+        spec = of_kind(self.cluster.objects, "CronJob")[self.stateful_set]["spec"]["jobTemplate"]["spec"]
+        rule = {"from": [{"podSelector": {"matchLabels": spec["template"]["metadata"]["labels"]}}], "ports": [{"port": 9092}]}
+        assert rule in of_kind(self.cluster.objects, "NetworkPolicy")[RELEASE]["spec"]["ingress"]
+        self.create_container(spec, {"selector": spec["template"]["metadata"]["labels"]}, [])
+
+
+def check_backup(cluster: Release) -> None:
+    job = Backup(cluster, f"{RELEASE}-backup", 0)
+    with job.resources:
+        job.create()
+        run(*job.container.command())
+        (location,) = cluster.directory.glob("*/hourly")
+        described = run(cluster.machine.binary, "backup", "describe", location)
+        assert "orders" in described and "payroll" not in described, described
 
 
 def write_password(directory: pathlib.Path, password: str) -> None:
@@ -136,6 +156,8 @@ def sasl_tls(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
         "extraVolumes": [{"name": "scratch", "emptyDir": {}}],
         "extraVolumeMounts": [{"name": "scratch", "mountPath": "/scratch"}],
     }
+    values["backup"] = {"enabled": True, "location": "/scratch/hourly", "keepDays": 1, "extraArgs": ["--topics", "ord.*"]}
+    values["backup"] |= {key: values[key] for key in ("extraVolumes", "extraVolumeMounts")}
     cluster = Release(machine, directory, values)
     with cluster.running():
         assert run(*cluster.pods[f"{RELEASE}-0"].container.exec("sh", "-c", "touch /scratch/file && id -u")) == "1000680000\n"
@@ -143,4 +165,5 @@ def sasl_tls(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
         assert str(2**63 - 1) in cluster.highwater("topics", "describe", "orders")
         transport = f"security.protocol=SASL_SSL\nssl.truststore.location={authority.cert}\nssl.keystore.location={identity.pem()}\n"
         options = check_logins(cluster, transport, ssl.create_default_context(cafile=authority.cert))
+        check_backup(cluster)
         return {"sasl_records": roll(cluster, values, options)}

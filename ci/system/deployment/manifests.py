@@ -7,6 +7,7 @@ import functools
 import http.client
 import json
 import pathlib
+import re
 import secrets
 import ssl
 from collections.abc import Iterator
@@ -15,7 +16,7 @@ from support.cache import conda_program, debian_program
 from support.node import HOST, eventually, steady_port
 from support.pki import Authority
 from support.run import ROOT, Failed
-from system.deployment.chart import CHART, RELEASE, helm, of_kind, parse, released_chart, render
+from system.deployment.chart import CHART, NAMESPACE, RELEASE, helm, of_kind, parse, released_chart, render
 from system.deployment.containers import SUBNET, Json, Machine, background, run
 
 EVERYTHING: Json = {
@@ -35,6 +36,7 @@ EXTERNAL: Json = {"enabled": True, "type": "LoadBalancer", "address": "kafka-{or
 ADDITIONS: Json = VOLUMES | {
     "commonLabels": {"team": "data"},
     "podLabels": {"tier": "log"},
+    "backup": VOLUMES | {"enabled": True, "location": "s3://bucket/prefix", "storeConfig": "/extra/store", "keepDays": 30},
     "external": EXTERNAL | {"allowPlaintext": True, "annotations": {"name": "kafka-{ordinal}"}, "sourceRanges": ["192.0.2.0/24"]},
     "serviceAccount": {"create": True, "annotations": {"role": "store"}},
     "priorityClassName": "system-cluster-critical",
@@ -70,6 +72,7 @@ BAD_VALUES: list[tuple[Json, str]] = [
     ({"extraVolumes": [{"name": "data"}]}, "the name data is taken"),
     (VOLUMES | {"extraVolumes": []}, "has no volume extra"),
     (VOLUMES | {"extraVolumeMounts": [{"name": "extra", "mountPath": "/tmp/"}]}, "the path /tmp/ is taken"),
+    ({"backup": {"enabled": True, "location": "/var/lib/highwater"}}, "ends with the pod"),
     ({"external": EXTERNAL}, "needs tls.secretName or sasl.secretName"),
     (SASL | {"external": EXTERNAL | {"type": ""}}, "set external.type"),
     (SASL | {"external": EXTERNAL | {"address": ""}}, "set external.address"),
@@ -208,7 +211,8 @@ def check_rules(directory: pathlib.Path) -> None:
     (directory / "alerts.yml").write_text(json.dumps(spec))
     rules = {rule["alert"]: rule for rule in spec["groups"][0]["rules"]}
     text = (ROOT / "deploy" / "prometheus" / "alerts_test.yml").read_text()
-    own, foreign = ([test for test in parse(text.replace('"highwater"', f'"{name}"'))[0]["tests"] if "Absent" not in json.dumps(test)]
+    own, foreign = ([test for test in parse(text.replace('"highwater"', f'"{name}"'))[0]["tests"]
+                     if not re.search("Absent|Backup", json.dumps(test))]
                     for name in (job, "highwater/other"))
     for test in foreign:
         for case in test["alert_rule_test"]:
@@ -221,6 +225,10 @@ def check_rules(directory: pathlib.Path) -> None:
             "input_series": [{"series": one, "values": "1x10"} for one in series],
             "alert_rule_test": [{"alertname": name, "eval_time": "10m", "exp_alerts": alerts if name == firing else []} for name in rules],
         })
+    series = [f'kube_cronjob_created{{namespace="{namespace}",cronjob="{RELEASE}-backup"}}' for namespace in (NAMESPACE, "other")]
+    own.append({"interval": "1m", "input_series": [{"series": one, "values": "0x240"} for one in series], "promql_expr_test": [{
+        "expr": 'count by (namespace) (ALERTS{alertname="HighwaterBackupTooOld"})', "eval_time": "4h",
+        "exp_samples": [{"labels": f'{{namespace="{NAMESPACE}"}}', "value": 1}]}]})
     (directory / "tests.yml").write_text(json.dumps({"rule_files": ["alerts.yml"], "tests": own + foreign}))
     run(promtool(), "test", "rules", directory / "tests.yml")
 

@@ -123,6 +123,30 @@ console:
   nodeSelector: {}
   tolerations: []
 
+backup:
+  # Runs `highwater backup create` as a CronJob, with the nodes' login and service account.
+  enabled: false
+  # Required: s3://bucket/prefix, or a path in one of extraVolumeMounts.
+  location: ""
+  # The path of a mounted file for --store-config.
+  storeConfig: ""
+  # The alert HighwaterBackupTooOld expects a success every three hours.
+  schedule: "0 * * * *"
+  # Deletes older cuts. 0 keeps all.
+  keepDays: 0
+  # Further options of `highwater backup create`.
+  extraArgs: []
+  env: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  podLabels: {}
+  resources:
+    requests:
+      cpu: 250m
+      memory: 256Mi
+  nodeSelector: {}
+  tolerations: []
+
 # How long a terminating pod waits until the cluster can do without it. It then stops anyway. 0 disables the wait.
 safeStopSeconds: 300
 

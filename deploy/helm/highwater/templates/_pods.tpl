@@ -80,3 +80,18 @@ securityContext:
 {{- define "highwater.serviceAccount" -}}
 {{- with .Values.serviceAccount }}{{ .name | default (ternary "" (include "highwater.name" $) (not .create)) }}{{ end -}}
 {{- end }}
+
+{{/* The variables with which a command logs in as a node. */}}
+{{- define "highwater.clientEnv" -}}
+- name: HIGHWATER_BOOTSTRAP
+  value: {{ (include "highwater.pools" . | fromYaml).broker.domain }}:9092
+- name: HIGHWATER_COMMAND_CONFIG
+  value: /etc/highwater/client.properties
+{{- with ($.Values.sasl).secretName }}
+- name: HIGHWATER_NODE_PASSWORD
+  valueFrom:
+    secretKeyRef:
+      name: {{ quote . }}
+      key: {{ $.Values.sasl.passwordKey | default "password" | quote }}
+{{- end }}
+{{- end }}

@@ -27,6 +27,14 @@ spec:
       ports:
         - port: 9092
     {{- end }}
+    {{- if (.Values.backup).enabled }}
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "highwater.backupSelector" . | nindent 14 }}
+      ports:
+        - port: 9092
+    {{- end }}
     - from: {{ toJson .Values.networkPolicy.clients }}
       ports:
         - port: 9092

@@ -12,6 +12,7 @@
 {{- /* Each selector gets this release's job, so that two releases do not alert for each other. */}}
 {{- $expr := regexReplaceAll `\b((?:highwater|process)_\w+)(?:\{([^}]*)\})?` .expr (printf "${1}{%s,${2}}" $job) }}
 {{- $expr = $expr | replace ",}" "}" | replace `job=~"highwater.*"` $job }}
+{{- $expr = $expr | replace `cronjob=~".*-backup"` (printf `namespace=%q,cronjob="%s-backup"` $.Release.Namespace (include "highwater.name" $)) }}
 {{- /* The chart knows the number of pods, so it also notices one that has never started. */}}
 {{- if eq .alert "HighwaterNodeAbsent" }}{{ $expr = printf "count by (job) (up{%s}) < %d" $job $pods }}{{ end }}
 {{- if not (has .alert $disabled) }}{{ $rules = append $rules (set . "expr" $expr) }}{{ end }}

@@ -78,11 +78,8 @@ spec:
               value: {{ $.Values.controllers.replicas | quote }}
             - name: SAFE_STOP_SECONDS
               value: {{ int $.Values.safeStopSeconds | quote }}
-            # These two let the scripts, and `kubectl exec POD -- highwater ...`, reach the cluster.
-            - name: HIGHWATER_BOOTSTRAP
-              value: {{ $pools.broker.domain }}:9092
-            - name: HIGHWATER_COMMAND_CONFIG
-              value: /etc/highwater/client.properties
+            # These let the scripts, and `kubectl exec POD -- highwater ...`, reach the cluster.
+            {{- include "highwater.clientEnv" $ | nindent 12 }}
             {{- if and $hasRacks (eq $component "broker") }}
             - name: RACK_LABEL
               value: {{ $.Values.racks.podLabel }}
@@ -103,13 +100,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.hostIP
-            {{- end }}
-            {{- with ($.Values.sasl).secretName }}
-            - name: HIGHWATER_NODE_PASSWORD
-              valueFrom:
-                secretKeyRef:
-                  name: {{ quote . }}
-                  key: {{ $.Values.sasl.passwordKey | default "password" | quote }}
             {{- end }}
             {{- with $.Values.env }}
             {{- toYaml . | nindent 12 }}
