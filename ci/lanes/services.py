@@ -56,8 +56,8 @@ def java_command(directory: str = "java") -> list[str]:
         if not (classes / "ready").exists():
             sh(["javac", "-proc:none", "-cp", jars, "-d", classes, *sources], quiet=True)
             (classes / "ready").touch()
-    # Without UsePerfData, a killed JVM leaves no file behind.
-    flags = ["-Xmx256m", *kafka.SHORT, "-XX:-UsePerfData", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+    # With these, a killed JVM leaves no file behind, such as RocksDB's library.
+    flags = ["-Xmx256m", *kafka.SHORT, "-XX:-UsePerfData", "-Djava.io.tmpdir={dir}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
     return ["java", *flags, "-cp", f"{classes}:{jars}"]
 
 
@@ -122,6 +122,8 @@ class Service:
     has_check: bool = False
     # For some variants, a pattern for the start of the reported cause, in the form `CODE: TEXT`.
     causes: dict[str, str] = field(default_factory=dict)
+    # The time for the report of a bug, if it is not the usual one.
+    seconds: int = 0
 
 
 def copies(topic: str, guarantee: str) -> str:
@@ -159,6 +161,13 @@ SERVICES = [
             {"delete-first": LOST}, causes={"delete-first": "accept-before-write"}),
     Service("spring-billing", "--config spring/highwater.toml", {"unawaited-send": LOST},
             causes={"unawaited-send": "(commit-before-write|ignored-send-error): .* to invoices"}),
+    Service("python-pool", copies("invoices", "at-least-once"), {"highest-offset": LOST}, causes={"highest-offset": "commit-before-write"}),
+    Service("python-retrier", copies("invoices", "at-least-once"), {"gives-up": LOST},
+            causes={"gives-up": "ignored-send-error: .* 3 times"}),
+    Service("python-window", "--reads orders --topic windows --check 'python python/check_windows.py'", {"commits-too-far": CHECK_FAILED},
+            causes={"commits-too-far": "committed-without-effect"}),
+    Service("java-tally", "--reads orders --topic counts --input orders.jsonl --match json:id --check 'python python/check_counts.py'",
+            {"default-guarantee": CHECK_FAILED}, seconds=240),
     # Publicly reported bugs. A variant is the library's version.
     Service("faststream-copy", copies("invoices", "at-least-once"), {"0.6.2": LOST},
             causes={"0.6.2": "commit-before-write|ignored-send-error"}),
@@ -238,7 +247,7 @@ def problem(case: Case, outcome: Outcome) -> str | None:
         return f"expected {case.expected}"
     if not re.match(cause := case.service.causes.get(case.variant, "(?!unexplained)"), outcome.cause):
         return f"expected the cause {cause}"
-    limit = SHAPE_WITHIN_SECONDS if case.service.causes else REPORT_WITHIN_SECONDS
+    limit = case.service.seconds or (SHAPE_WITHIN_SECONDS if case.service.causes else REPORT_WITHIN_SECONDS)
     return f"took more than {limit} s" if outcome.seconds > limit else None
 
 

@@ -24,6 +24,7 @@ mod load;
 mod matcher;
 mod options;
 mod output;
+mod pace;
 mod plan;
 mod process;
 mod report;
@@ -87,6 +88,9 @@ struct Run<'a> {
     report: Report,
     /// How long the program took to start. It is the measure of a slow machine or a slow program.
     startup: Duration,
+    has_reported_interval: bool,
+    /// True once the check has passed while the program held offsets back. It then allows for that.
+    is_holding_allowed: bool,
 }
 
 pub(crate) fn test(arguments: Arguments) -> Result<(), Failure> {
@@ -152,6 +156,8 @@ fn start(arguments: &Arguments) -> Result<(), Failure> {
             judge: Judge::new(options, &gateway, &feed, output),
             report: Report::new(options, seed, out),
             startup: Duration::ZERO,
+            has_reported_interval: false,
+            is_holding_allowed: false,
         };
         let result = tokio::select! {
             biased;
@@ -230,6 +236,11 @@ impl Run<'_> {
             );
             self.report.warnings.push(Warning::new("stalled", message));
         }
+        if let Err(Stop::Violation(finding)) = &result {
+            self.report.log_lines = self
+                .supervisor
+                .lines_about(&self.judge.names_in_logs(finding));
+        }
         drop(self.supervisor);
         self.report
             .warnings
@@ -258,7 +269,8 @@ impl Run<'_> {
     }
 
     /// Starts or stops the input and the load.
-    fn set_flowing(&self, is_flowing: bool) {
+    fn set_flowing(&mut self, is_flowing: bool) {
+        self.judge.owed_records = None;
         self.feed.set_flowing(is_flowing);
         self.load.is_wanted.set(is_flowing);
     }

@@ -12,6 +12,7 @@ def test_without_a_transaction_a_crash_bills_an_order_twice(highwater_test):
     assert result.verdict == "violation", str(result)
     assert result.violation.kind == "duplicated records"
     assert "its offset was not committed" in result.violation.cause
+    assert "delivered again" in str(result)
 
 
 def test_with_a_transaction_each_order_is_billed_once(highwater_test):

@@ -65,6 +65,9 @@ class Result:
         if self.violation:
             lines += [line for line in (self.violation.cause, self.violation.advice) if line]
             lines.append(f"{self.violation.kind}: {self.violation.message}")
+            details = self.report.get("violation") or {}
+            lines += [f"{step['seconds']:8.3f} s  {step['text']}" for step in details.get("story", [])[:TAIL_LINES]]
+            lines += [line if line.isprintable() else repr(line) for line in details.get("log", [])]
         if reason := self.report.get("reason"):
             lines.append(reason)
         lines += [f"warning ({warning.code}): {warning.message}" for warning in self.warnings]

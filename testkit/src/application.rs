@@ -8,6 +8,7 @@ mod traffic;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
+use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_batches::Record;
@@ -84,7 +85,7 @@ pub struct Application {
     /// For each instance, the ports that it sees in place of the brokers' own.
     ports: Vec<BTreeMap<i32, i32>>,
     topics: Topics,
-    story: Story,
+    pub(crate) story: Story,
     lint: Lint,
     usage: Usage,
     counts: Counts,
@@ -369,6 +370,29 @@ impl Application {
     /// Returns the offsets that each group has last been seen to commit. For a share group they are its last acknowledgements.
     pub fn committed(&self) -> &BTreeMap<String, BTreeMap<Partition, Offset>> {
         &self.committed
+    }
+
+    /// Returns how many records these instances have committed first, and written afterwards.
+    pub fn early_commits(&self, instances: Range<usize>) -> usize {
+        instances
+            .filter_map(|index| self.story.early.counts.get(&index))
+            .sum()
+    }
+
+    /// Returns the usual time from a delivery to the next commit, for the slowest instance.
+    pub fn commit_interval(&self) -> Option<Duration> {
+        self.instances
+            .iter()
+            .filter_map(Instance::commit_interval)
+            .max()
+    }
+
+    /// Returns true if a running instance uses Kafka Streams, as its group protocol or its member ID shows.
+    pub fn is_kafka_streams(&self) -> bool {
+        let runs = self.instances.iter().flat_map(|instance| &instance.run);
+        runs.flat_map(|run| &run.members).any(|member| {
+            member.protocol == Protocol::Streams || member.id.contains("-StreamThread-")
+        })
     }
 
     /// Returns the lowest offset at which a running instance began to fetch a partition.

@@ -108,6 +108,7 @@ impl Episode {
         random: u64,
     ) -> Self {
         let has_peers = peers(application, index).next().is_some();
+        application.story.early.past_unacknowledged.remove(&index);
         let instance = &mut application.instances[index];
         instance.is_busy = true;
         if let Some(run) = &mut instance.run {
@@ -115,7 +116,9 @@ impl Episode {
             run.displaced_by = None;
             run.is_stalled = aim.side == Side::Before
                 && matches!(aim.point.kind, PointKind::Write | PointKind::UnsafeWrite)
-                && matches!(aim.action, Action::StallWrites | Action::Terminate);
+                && matches!(aim.action, Action::StallWrites | Action::Terminate)
+                || aim.action == Action::KillAtEarlyCommit;
+            run.uncommitted_since = None;
         }
         let mut steps = VecDeque::new();
         if (aim.point.kind, aim.side) == (PointKind::Read, Side::After)
@@ -192,6 +195,7 @@ impl Episode {
                 Step::Release => match &mut application.instances[self.instance].run {
                     Some(run) => {
                         run.is_stalled = false;
+                        run.outage = None;
                         vec![Operation::Release]
                     }
                     None => vec![Operation::Reset],
@@ -243,18 +247,37 @@ impl Episode {
             Condition::Recovered => {
                 instance.progress + peers().map(|peer| peer.progress).sum::<u64>()
             }
-            Condition::Exited | Condition::Committed => 0,
+            Condition::Exited
+            | Condition::Committed
+            | Condition::CommittedPast
+            | Condition::OutageOver => 0,
         };
-        let (_, before) = self.wait.get_or_insert((now, counter));
-        match condition {
-            Condition::Exited => instance.run.is_none(),
-            Condition::Committed => self.uncommitted.iter().all(|(partition, end)| {
+        let is_committed = || {
+            self.uncommitted.iter().all(|(partition, end)| {
                 let committed = application
                     .committed()
                     .get(application.group_for(self.instance, &partition.0))
                     .and_then(|offsets| offsets.get(partition));
                 committed.is_some_and(|committed| committed >= end)
-            }),
+            })
+        };
+        // The second part is for writes that do not have their input's ID.
+        let is_past = || {
+            application
+                .story
+                .early
+                .past_unacknowledged
+                .contains(&self.instance)
+                || !self.uncommitted.is_empty() && is_committed()
+        };
+        let (_, before) = self.wait.get_or_insert((now, counter));
+        match condition {
+            Condition::Exited => instance.run.is_none(),
+            Condition::Committed => is_committed(),
+            Condition::CommittedPast => is_past(),
+            Condition::OutageOver => {
+                is_past() || instance.run.as_ref().is_none_or(|run| run.outage.is_none())
+            }
             Condition::Recovered if !application.is_ready(self.instance) => {
                 *before = counter;
                 false

@@ -2,8 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use crate::mix;
+
+/// The longest [`Action::Outage`]. It outlasts the few quick attempts after which applications typically give up.
+pub(crate) const OUTAGE: Duration = Duration::from_secs(15);
 
 /// What kind of step a [`Point`] is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -91,6 +95,12 @@ pub enum Action {
     /// Rejects the request with an error that reaches the application, and after which its client keeps working. A client may remember a
     /// [`Self::FatalError`] and fail the next call, and that crash would hide an ignored error.
     IsolatedError,
+    /// Rejects the instance's writes to one topic in that way, until it commits past the record, exits, or 15 s have passed.
+    Outage,
+    /// Holds back the writes on one connection, and kills the instance if it commits past one of them. Its other workers go on meanwhile.
+    StallOneWrite,
+    /// Lets a commit pass that covers a record which has not been sent, and kills the instance before that write reaches a broker.
+    KillAtEarlyCommit,
 }
 
 /// A fault, and the step at which it strikes.
@@ -150,6 +160,15 @@ impl Aim {
             Action::IsolatedError => format!(
                 "reject the {name} of {instance} with an error that is fatal only for that request"
             ),
+            Action::Outage => format!(
+                "reject the writes of {instance} to a topic, until it commits, exits or has waited {OUTAGE:?}"
+            ),
+            Action::StallOneWrite => {
+                format!("stall one write of {instance}, and kill it if it commits past that record")
+            }
+            Action::KillAtEarlyCommit => {
+                format!("kill {instance} after its {name} of a record that it has not written")
+            }
             Action::ExpireTransaction => format!("expire the transaction of {instance} {when}"),
             Action::LoseUnreplicated => format!(
                 "fail the leader after it has acknowledged the {name} of {instance}, before replication"
@@ -259,12 +278,28 @@ fn further_attempts(kind: PointKind) -> &'static [(Action, Side, u8)] {
     }
 }
 
+/// Returns the faults of [`Schedule::with_loss_faults`].
+fn loss_faults(kind: PointKind) -> &'static [(Action, Side, u8)] {
+    match kind {
+        PointKind::Write | PointKind::UnsafeWrite => &[
+            (Action::Outage, Side::Before, FIRST),
+            (Action::StallOneWrite, Side::Before, FIRST),
+        ],
+        // The unwritten record may be one that the application filters out.
+        PointKind::Commit | PointKind::Acknowledge => {
+            &[(Action::KillAtEarlyCommit, Side::Before, FIRST); 3]
+        }
+        _ => &[],
+    }
+}
+
 /// The order in which faults are tried. It depends only on the seed and on the application's steps.
 #[derive(Clone, Copy, Debug)]
 pub struct Schedule {
     seed: u64,
     has_other_effects: bool,
     has_isolated_errors: bool,
+    has_loss_faults: bool,
 }
 
 impl Schedule {
@@ -274,6 +309,7 @@ impl Schedule {
             seed,
             has_other_effects: false,
             has_isolated_errors: false,
+            has_loss_faults: false,
         }
     }
 
@@ -289,6 +325,14 @@ impl Schedule {
     pub fn with_isolated_errors(self) -> Self {
         Self {
             has_isolated_errors: true,
+            ..self
+        }
+    }
+
+    /// Adds [`Action::Outage`], [`Action::StallOneWrite`] and [`Action::KillAtEarlyCommit`], for an application that must lose no record.
+    pub fn with_loss_faults(self, has_loss_faults: bool) -> Self {
+        Self {
+            has_loss_faults,
             ..self
         }
     }
@@ -331,6 +375,9 @@ impl Schedule {
                 PointKind::Commit => Some((Action::IsolatedError, Side::Before, SECOND)),
                 _ => None,
             });
+            if self.has_loss_faults {
+                listed.extend(loss_faults(point.kind));
+            }
             aims.extend(
                 (0..)
                     .zip(listed)
@@ -343,7 +390,9 @@ impl Schedule {
                     }),
             );
         }
-        aims.retain(|aim| commits || aim.action != Action::StallWrites);
+        aims.retain(|aim| {
+            commits || !matches!(aim.action, Action::StallWrites | Action::StallOneWrite)
+        });
         aims.sort_by_cached_key(|aim| {
             (
                 aim.priority,

@@ -1,5 +1,7 @@
 //! Follows each record: delivered, sent, written, committed, and delivered again.
 
+mod early;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -117,6 +119,7 @@ pub(crate) struct Story {
     pub(crate) sent: BTreeMap<String, BTreeMap<Bytes, Sent>>,
     pub(crate) notes: Vec<Note>,
     pub(crate) redeliveries: u64,
+    pub(crate) early: early::EarlyCommits,
 }
 
 /// The instance that a message belongs to.
@@ -137,6 +140,7 @@ impl Story {
             sent: BTreeMap::new(),
             notes: Vec::new(),
             redeliveries: 0,
+            early: early::EarlyCommits::default(),
         }
     }
 
@@ -252,6 +256,7 @@ impl Story {
                     },
                 )
                 .is_some();
+            self.early.on_delivery(&id);
             self.redeliveries += u64::from(is_again);
             let again = if is_again { " again" } else { "" };
             self.note(
@@ -344,6 +349,7 @@ impl Story {
     fn acknowledge(&mut self, topic: &str, id: &Bytes) {
         if let Some(sent) = self.sent.get_mut(topic).and_then(|sent| sent.get_mut(id)) {
             sent.is_acknowledged = true;
+            self.early.on_acknowledgement(id);
         }
     }
 
@@ -394,19 +400,17 @@ impl Story {
             .range_mut(offsets.clone())
             .rev()
             .take_while(|(_, record)| !record.is_committed);
-        for (_, record) in new {
+        let ids = Vec::from_iter(new.map(|(_, record)| {
             record.is_committed = true;
+            record.id.clone()
+        }));
+        for id in &ids {
             let text = format!(
                 "committed by {}: {}-{} up to offset {}",
                 actor.name, partition.0, partition.1, offsets.end
             );
-            self.notes.push(Note {
-                instance: actor.index,
-                id: record.id.clone(),
-                text,
-                topic: partition.0.clone(),
-                event: Event::Committed,
-            });
+            self.note(actor, id, &partition.0, Event::Committed, text);
+            self.check_commit(actor, &partition.0, id);
         }
     }
 }

@@ -36,7 +36,24 @@ SAME_KEYS = """'keys() { grep -o "record-[0-9]*" "$1" | sort -u; }; [ "$(keys {i
     ("sasl", "--writes invoices", UNKNOWN, "tried to connect with SASL"),
 ])
 def test_verdict(tmp_path, variant, options, code, expected):
-    program = [sys.executable, "-B", ROUTER, variant, "{bootstrap}", "1", "{dir}"]
+    check(tmp_path, ROUTER, variant, options, code, expected)
+
+
+@pytest.mark.parametrize(("service", "variant", "options", "code", "expected"), [
+    ("reshaper", "grown", "", PASSED, "Passed"),
+    ("reshaper", "recreated", "", UNKNOWN, "may have been deleted"),
+    ("reshaper", "batches", "", PASSED, "Passed"),
+    ("reshaper", "undecodable", "--match json:id", UNKNOWN, "cannot decode the record at invoices"),
+    ("reshaper", "commit-first", "", PASSED, "Warning (early-commit)"),
+    ("retrier", "correct", "--faults errors", PASSED, "Warning (dead-letters)"),
+    ("retrier", "gives-up", "--faults errors", VIOLATION, "instance 1: giving up on record-"),
+])
+def test_verdict_on_a_copy(tmp_path, service, variant, options, code, expected):
+    check(tmp_path, ROUTER.with_stem(service), variant, f"--writes invoices {options}", code, expected)
+
+
+def check(tmp_path, script, variant, options, code, expected):
+    program = [sys.executable, "-B", script, variant, "{bootstrap}", "1", "{dir}"]
     command = [os.environ["HIGHWATER_BINARY"], "test", "--out", tmp_path, *SHORT, *shlex.split(options), "--", *program]
     done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
     assert (done.returncode, expected in done.stdout) == (code, True), done.stdout + done.stderr

@@ -17,7 +17,7 @@ use highwater_testkit::{Event, quoted};
 use super::Options;
 use super::judge::{ABORT_MARKER, Finding, Problem};
 
-const COMMIT_LATER: &str = "Commit an offset only after every write for its record is acknowledged, also at a shutdown or a rebalance. Automatic commits usually do not wait for that.";
+const COMMIT_LATER: &str = "Commit an offset only after every write for its record is acknowledged, also at a shutdown or a rebalance. Automatic commits usually do not wait for that. With several workers, commit only up to the oldest unfinished record.";
 const BE_IDEMPOTENT: &str = "Store the record's ID or offset atomically with its effect, skip a record that is already stored, and commit only after that.";
 const SKIP_ABORTED: &str = "If your input has no transactions, add --skip-faults aborted-input.";
 
@@ -38,6 +38,10 @@ impl Step {
         matches!(self.event, Event::Sent { .. })
     }
 
+    pub(super) fn is_rejection(&self) -> bool {
+        matches!(self.event, Event::Rejected(_))
+    }
+
     /// Returns true for a send, and for its outcome.
     fn is_write(&self) -> bool {
         !self.is_delivery() && self.event != Event::Committed
@@ -50,6 +54,8 @@ pub(super) struct History {
     pub(super) steps: BTreeMap<Bytes, Vec<Step>>,
     /// When the instances' processes ended.
     pub(super) exits: Vec<(Duration, usize)>,
+    /// The topics that the program had written when a fault first rejected one of its records.
+    pub(super) topics_before_rejection: Option<BTreeSet<String>>,
 }
 
 impl History {
@@ -57,7 +63,7 @@ impl History {
         self.steps.get(id).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the IDs that were sent to a topic with different values, although they were not redelivered. `counts` chooses among the
+    /// Returns the IDs that were sent to a topic with different values, although they were not redelivered or rejected. `counts` chooses among the
     /// pairs of consecutive sends.
     pub(super) fn with_several_values(
         &self,
@@ -66,6 +72,8 @@ impl History {
     ) -> Vec<&Bytes> {
         let differs = |steps: &[Step]| {
             let until = redelivery(steps).map_or(Duration::MAX, |(_, again)| again.time);
+            let rejection = steps.iter().find(|step| step.is_rejection());
+            let until = rejection.map_or(until, |step| step.time.min(until));
             let sends = steps
                 .iter()
                 .filter(|step| step.is_send() && step.topic == topic && step.time < until);

@@ -113,6 +113,24 @@ impl Codec {
         }
     }
 
+    /// Says why a record that names a registered schema cannot be decoded.
+    pub(super) fn error(&self, record: &Record) -> Option<String> {
+        self.decode(record).into_iter().find_map(|(part, decoded)| {
+            let why = decoded.err()?;
+            // A plain key, such as a number, can begin like a schema id.
+            let mut alone = record.clone();
+            if part == Part::Key {
+                alone.value = None
+            } else {
+                alone.key = None
+            }
+            self.decoder
+                .ids(&alone)
+                .any(|id| self.store.contains(id))
+                .then_some(why)
+        })
+    }
+
     /// Returns a record's ID, or `None` if it has none.
     pub(super) fn id(&self, topic: &str, record: &Record) -> Option<Bytes> {
         let mut plain = record.clone();

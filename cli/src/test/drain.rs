@@ -6,8 +6,11 @@
 //! 2. It has been idle for the quiet time, while it was demonstrably running.
 //! 3. It has been stopped with SIGTERM and started again, and has then been idle for the quiet time again.
 //! 4. After that start it had nothing left to fetch, and the output of a failing check has not changed.
+//!
+//! If the program has skipped the record, points 1, 2 and 4 apply to that record alone, because the later input cannot bring it back.
 
 mod consumer;
+mod held;
 mod producer;
 
 use std::time::Duration;

@@ -19,6 +19,9 @@ const TICK: Duration = Duration::from_millis(2);
 /// How long a fault waits for its request. It is longer than the default `auto.commit.interval.ms`.
 pub(super) const REQUEST_WAIT: Duration = Duration::from_secs(7);
 
+/// For this long after the start, or for `--duration`, a fault also waits out a longer commit interval.
+const LONG_WAITS: Duration = Duration::from_secs(180);
+
 /// A request that has not come after this time is taken for one that an instance sends only when it starts or stops.
 const RARE_REQUEST: Duration = Duration::from_millis(500);
 
@@ -74,6 +77,7 @@ impl Run<'_> {
             ..Progress::default()
         };
         while !self.is_out_of_work() {
+            self.report_commit_interval();
             let has_time = clock::mono() < began + self.options.duration;
             let untried = self.untried(&progress);
             let essential = untried
@@ -102,6 +106,10 @@ impl Run<'_> {
                     essential,
                 )
                 .await?;
+                if planned.aim.action == Action::Outage {
+                    // The program was right to wait.
+                    progress.last_progress = clock::mono();
+                }
                 progress.tried.insert(planned.clone());
                 progress.since_broker_fault += 1;
             } else {
@@ -194,8 +202,16 @@ impl Run<'_> {
         self.feed.burst();
         self.feed.set_pressure(
             (aim.point.kind, aim.side, aim.action)
-                == (PointKind::Commit, Side::After, Action::Kill),
+                == (PointKind::Commit, Side::After, Action::Kill)
+                || aim.action == Action::KillAtEarlyCommit,
         );
+        let is_patient =
+            aim.is_essential() && self.gateway.now() < LONG_WAITS.max(self.options.duration);
+        let request_wait = if is_patient {
+            self.commit_wait()
+        } else {
+            REQUEST_WAIT
+        };
         let (began, mut is_provoked, mut bursts) = (clock::mono(), false, 1);
         while !self.gateway.state().application.has_struck(ticket) && !self.supervisor.is_finished()
         {
@@ -211,7 +227,7 @@ impl Run<'_> {
             if self.startup.is_zero() && waited > self.options.timeout {
                 return Err(self.never_started("produce"));
             }
-            if !self.startup.is_zero() && waited > REQUEST_WAIT + 2 * self.startup {
+            if !self.startup.is_zero() && waited > request_wait + 2 * self.startup {
                 break;
             }
             if aim.point.kind == PointKind::OtherRequest
@@ -238,6 +254,10 @@ impl Run<'_> {
             self.report.unreached.push(planned.clone());
             return Ok(());
         };
+        if aim.action == Action::StallOneWrite {
+            // The other workers need later records of the same partition.
+            self.feed.burst();
+        }
         let words = planned.describe(&self.options.instance_name(episode.instance()));
         self.record_fault(
             Lane::Instance(episode.instance()),
@@ -281,7 +301,8 @@ impl Run<'_> {
             ) = (processed, clock::mono(), false);
             return Ok(());
         }
-        let stalled = (clock::mono() - progress.last_progress).saturating_sub(3 * self.startup);
+        let stalled = (clock::mono() - progress.last_progress)
+            .saturating_sub(3 * self.startup + self.long_commit_interval());
         if stalled > self.options.timeout && progress.is_revived {
             return Err(Stop::Unknown(format!(
                 "the program made no progress for {:?}, even after a restart",

@@ -79,6 +79,11 @@ impl Fed {
         }
     }
 
+    /// Returns the position after this record, in the form of [`Feed::ends`].
+    pub(super) fn end(&self) -> BTreeMap<Partition, Offset> {
+        [(self.partition.clone(), self.record.offset + 1)].into()
+    }
+
     pub(super) fn topic(&self) -> &str {
         &self.partition.0
     }
@@ -101,6 +106,8 @@ pub(super) struct State {
     /// The number of processed records at each of the last ticks.
     processed: VecDeque<usize>,
     is_behind: bool,
+    /// About how many records the program collects before it acts, or 0.
+    batch_size: u64,
     /// Records to write at once, whatever the lag.
     requested: u64,
     is_writing: bool,
@@ -207,6 +214,14 @@ impl<'a> Feed<'a> {
         self.state.borrow_mut().has_pressure = has_pressure;
     }
 
+    /// Makes each burst fill a batch of this size, unless the input is limited.
+    pub(super) fn set_batch_size(&self, size: u64) {
+        let mut state = self.state.borrow_mut();
+        if state.remaining().is_none() {
+            (state.batch_size, state.is_behind) = (size, false);
+        }
+    }
+
     /// Returns true if a burst puts several records into a partition at once.
     pub(super) fn can_burst(&self) -> bool {
         !self.state().is_behind
@@ -221,7 +236,7 @@ impl<'a> Feed<'a> {
         state.requested += if state.is_behind {
             self.burst.div_ceil(4)
         } else {
-            self.burst
+            self.burst.max(state.batch_size)
         };
     }
 
@@ -262,7 +277,7 @@ impl<'a> Feed<'a> {
         state.processed.truncate(WINDOW_TICKS);
         let limit = processed
             .saturating_sub(state.processed.back().copied().unwrap_or(0))
-            .max(MIN_LAG_LIMIT * state.inputs.len());
+            .max(MIN_LAG_LIMIT.max(2 * state.batch_size as usize) * state.inputs.len());
         state.is_behind = lag > limit;
         let steady = match state.remaining() {
             _ if !state.is_flowing => 0,

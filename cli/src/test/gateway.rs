@@ -14,7 +14,7 @@ use highwater_io_real::net::{self, Listener, Reader, Writer};
 use highwater_io_real::{clock, task};
 use highwater_sandbox::Sandbox;
 use highwater_testkit::timeline::{Kind, Role, Timeline};
-use highwater_testkit::{Application, Conversation, Direction, Forward, quoted};
+use highwater_testkit::{Application, Conversation, Direction, Event, Forward, quoted};
 use tokio::sync::watch;
 
 use super::cause::{History, Step};
@@ -372,6 +372,15 @@ impl Gateway {
                 None,
                 note.to_string(),
             );
+            if matches!(note.event, Event::Rejected(_))
+                && state.application.is_faulted(note.instance)
+            {
+                let written = || state.application.sent().keys().cloned().collect();
+                state
+                    .history
+                    .topics_before_rejection
+                    .get_or_insert_with(written);
+            }
             state.history.steps.entry(note.id).or_default().push(Step {
                 time: now,
                 instance: note.instance,

@@ -3,6 +3,7 @@
 mod coverage;
 mod doubts;
 mod expected;
+mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -87,6 +88,8 @@ pub(super) struct Judge<'a> {
     pub(super) output: Output<'a>,
     /// When the user's check last passed.
     pub(super) check_passed_at: Option<Duration>,
+    /// If set, only this many input records need an output. The later ones were written to push those out of a batch.
+    pub(super) owed_records: Option<usize>,
     /// For a program that only produces: how many records it had sent to each topic when the faults ended.
     expected_counts: Option<BTreeMap<String, usize>>,
 }
@@ -108,18 +111,23 @@ impl<'a> Judge<'a> {
             feed,
             output,
             check_passed_at: None,
+            owed_records: None,
             expected_counts: None,
         }
     }
 
-    /// Returns true if the program has committed or accepted a record that has no output, although a later one of its partition has.
     pub(super) fn has_skipped_record(&self) -> Result<bool, Stop> {
-        let Some(finding) = self
+        Ok(self
             .compare()?
-            .filter(|finding| self.waiting(finding).is_none())
-        else {
-            return Ok(false);
-        };
+            .is_some_and(|finding| self.skipped(&finding).is_some()))
+    }
+
+    /// Returns the record of a finding if the program has gone past it: it has accepted or committed the record, or has started after it,
+    /// and a later record of its partition has an output.
+    pub(super) fn skipped(&self, finding: &Finding) -> Option<Fed> {
+        if self.waiting(finding).is_some() {
+            return None;
+        }
         let ids = BTreeSet::from_iter(
             finding
                 .topics
@@ -127,20 +135,20 @@ impl<'a> Judge<'a> {
                 .flat_map(|(topic, _)| self.output.ids_of(topic)),
         );
         let (feed, state) = (self.feed.state(), self.gateway.state());
-        let Some(fed) = feed
+        let fed = feed
             .records
             .iter()
             .rfind(|fed| Some(&fed.id) == finding.id.as_ref())
-            .filter(|fed| fed.record.offset >= 0)
-        else {
-            return Ok(false);
-        };
-        let mut offsets = state
+            .filter(|fed| fed.record.offset >= 0)?;
+        let committed = state
             .application
             .committed()
             .values()
-            .filter_map(|offsets| offsets.get(&fed.partition))
-            .peekable();
+            .filter_map(|offsets| offsets.get(&fed.partition));
+        let position = committed
+            .min()
+            .copied()
+            .or_else(|| state.application.first_position(&fed.partition));
         let is_later = |other: &&Fed| {
             other.partition == fed.partition && other.record.offset > fed.record.offset
         };
@@ -149,9 +157,23 @@ impl<'a> Judge<'a> {
             .iter()
             .filter(is_later)
             .any(|other| ids.contains(&other.id));
-        Ok(is_overtaken
-            && (fed.topic().is_empty()
-                || offsets.peek().is_some() && offsets.all(|offset| *offset > fed.record.offset)))
+        (is_overtaken && (fed.topic().is_empty() || position > Some(fed.record.offset)))
+            .then(|| fed.clone())
+    }
+
+    /// Returns what a program may call the record of a finding: its ID, or its position as Spring Kafka writes it.
+    pub(super) fn names_in_logs(&self, finding: &Finding) -> Vec<Vec<u8>> {
+        let feed = self.feed.state();
+        let records = feed
+            .records
+            .iter()
+            .filter(|fed| Some(&fed.id) == finding.id.as_ref());
+        let positions = records.map(|fed| {
+            format!("{}-{}@{}", fed.topic(), fed.partition.1, fed.record.offset).into_bytes()
+        });
+        positions
+            .chain(finding.id.as_deref().map(Vec::from))
+            .collect()
     }
 
     /// Compares the output so far with the input. Returns a finding that more output could still repair.
@@ -255,7 +277,10 @@ impl<'a> Judge<'a> {
                     .map(|why| why + ", and otherwise say --match key")
                     .map_or(Stop::Violation(finding), Stop::Unknown))
             }
-            _ if violation.is_final => Err(Stop::Violation(finding)),
+            _ if violation.is_final => {
+                self.require_decoded(false)?;
+                Err(Stop::Violation(finding))
+            }
             _ => Ok(Some((
                 first.map_or(i64::MAX, |entry| entry.timestamp),
                 finding,

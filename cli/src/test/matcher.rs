@@ -77,6 +77,21 @@ impl Matcher {
     }
 }
 
+/// Returns true if a text has an ID as a whole word. A part of a time, a date or a decimal number does not count.
+pub(super) fn mentions(text: &[u8], id: &[u8]) -> bool {
+    let continues = |next: Option<&u8>, after: Option<&u8>| match next {
+        Some(b':' | b'.' | b'-') => after.is_some_and(u8::is_ascii_digit),
+        next => next.is_some_and(u8::is_ascii_alphanumeric),
+    };
+    !id.is_empty()
+        && text.windows(id.len()).enumerate().any(|(at, word)| {
+            let (mut left, mut right) = (text[..at].iter().rev(), text[at + id.len()..].iter());
+            word == id
+                && !continues(left.next(), left.next())
+                && !continues(right.next(), right.next())
+        })
+}
+
 /// Returns the members of a JSON object as they are written, because parsing them would round long numbers.
 pub(super) fn members(json: &str) -> Option<BTreeMap<String, &RawValue>> {
     serde_json::from_str(json).ok()
@@ -121,6 +136,16 @@ mod tests {
     use highwater_batches::Header;
 
     use super::*;
+
+    #[test]
+    fn an_id_is_mentioned_only_as_a_whole_word() {
+        for text in ["17", "giving up on b'17'.", r#"{"id":17}"#, "17: failed"] {
+            assert!(mentions(text.as_bytes(), b"17"), "{text}");
+        }
+        for text in ["", "170 117", "12:17:01", "2027-01-17", "17.5"] {
+            assert!(!mentions(text.as_bytes(), b"17"), "{text}");
+        }
+    }
 
     #[test]
     fn an_id_keeps_its_digits_but_not_its_layout() {

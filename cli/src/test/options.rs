@@ -160,7 +160,7 @@ pub(super) enum FaultKind {
     LoseResponse,
     /// Delay a response.
     Delay,
-    /// Return retriable and fatal error codes, and expire transactions.
+    /// Return retriable and fatal error codes, reject a topic's writes for a while, and expire transactions.
     Errors,
     /// Write aborted transactions to the input.
     AbortedInput,
@@ -178,7 +178,10 @@ impl FaultKind {
 
     pub(super) fn of(action: Action) -> Self {
         match action {
-            Action::Kill | Action::StallWrites => Self::Kill,
+            Action::Kill
+            | Action::StallWrites
+            | Action::StallOneWrite
+            | Action::KillAtEarlyCommit => Self::Kill,
             Action::Pause => Self::Pause,
             Action::Terminate | Action::Rescale => Self::Sigterm,
             Action::LoseResponse => Self::LoseResponse,

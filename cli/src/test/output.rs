@@ -6,7 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_batches::Record;
 use highwater_client::{Client, When};
-use highwater_core::Offset;
+use highwater_core::wire::Uuid;
+use highwater_core::{ErrorCode, Offset};
 use highwater_testkit::Partition;
 use highwater_testkit::delivery::Entry;
 
@@ -30,8 +31,9 @@ pub(super) struct Stored {
 pub(super) struct Output<'a> {
     options: &'a Options,
     gateway: &'a Gateway,
-    codec: &'a Codec,
+    pub(super) codec: &'a Codec,
     client: Client,
+    topic_ids: BTreeMap<String, Uuid>,
     positions: BTreeMap<Partition, Offset>,
     pub(super) records: Vec<Stored>,
     bytes: usize,
@@ -52,6 +54,7 @@ impl<'a> Output<'a> {
             gateway,
             codec,
             client,
+            topic_ids: BTreeMap::new(),
             positions,
             records,
             bytes: 0,
@@ -114,10 +117,8 @@ impl<'a> Output<'a> {
         let mut is_open = false;
         for topic in &topics {
             is_open |= match self.read_topic(topic).await {
-                // Kafka Streams deletes the processed records of a repartition topic, and may do so during the read.
-                Err(_) if !self.options.is_output(topic) && !self.is_full() => {
-                    self.read_topic(topic).await?
-                }
+                // Kafka Streams deletes the processed records of a repartition topic, and a program may delete a topic, during the read.
+                Err(_) if !self.is_full() => self.read_topic(topic).await?,
                 result => result?,
             };
         }
@@ -128,11 +129,40 @@ impl<'a> Output<'a> {
         self.records.len() > MAX_RECORDS || self.bytes > MAX_BYTES
     }
 
-    async fn read_topic(&mut self, topic: &str) -> Result<bool, Stop> {
-        let partitions = match self.options.topics().find(|(name, _)| name == topic) {
-            Some((_, count)) => Vec::from_iter(0..*count),
-            None => self.client.partitions(topic, &[]).await?,
+    /// Returns the partitions that a topic has now, because the program may add some, or create the topic again.
+    async fn partitions(&mut self, topic: &str) -> Result<Vec<i32>, Stop> {
+        let described = match self.client.topic(topic, false).await {
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition.code()) => {
+                return Ok(Vec::new());
+            }
+            described => described?,
         };
+        let id = described.topic_id;
+        if self
+            .topic_ids
+            .insert(topic.to_owned(), id)
+            .is_some_and(|earlier| earlier != id)
+        {
+            self.positions.retain(|(name, _), _| name != topic);
+            self.records.retain(|stored| stored.partition.0 != topic);
+            let outputs = self
+                .records
+                .iter()
+                .filter(|stored| self.options.is_output(&stored.partition.0));
+            self.ids = outputs.filter_map(|stored| stored.id.clone()).collect();
+        }
+        Ok(described
+            .partitions
+            .iter()
+            .map(|one| one.partition_index)
+            .collect())
+    }
+
+    async fn read_topic(&mut self, topic: &str) -> Result<bool, Stop> {
+        let partitions = self.partitions(topic).await?;
+        if partitions.is_empty() {
+            return Ok(false);
+        }
         let ends = self.client.offsets(topic, &partitions, When::End).await?;
         if ends.iter().all(|(partition, end)| {
             self.positions

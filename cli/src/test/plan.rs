@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use highwater_testkit::{Action, Aim, Application, Point, PointKind, Schedule, Side};
 
 use super::Options;
+use super::faults::REQUEST_WAIT;
 use super::file::Program;
-use super::options::FaultKind;
+use super::options::{FaultKind, Guarantee};
 
 /// A program gets faults of their own for at most this many of the topics that it writes.
 const MAX_AIMED_TOPICS: usize = 4;
@@ -54,14 +55,21 @@ pub(super) fn round(options: &Options, application: &Application, seed: u64) -> 
             .enumerate()
         {
             // A program may wait for its writes to one topic and not to another, and the first write would take every fault.
-            let is_per_topic = aim.point.name == "Produce"
-                && matches!(aim.action, Action::IsolatedError | Action::StallWrites)
-                && !topics.is_empty();
-            let targets = if is_per_topic {
-                topics.iter().map(|topic| Some((*topic).clone())).collect()
-            } else {
-                vec![None]
+            let is_aimed = |topic: &&&String| match aim.action {
+                Action::IsolatedError | Action::StallWrites => aim.point.name == "Produce",
+                // An outage is long, so only the required outputs get one each.
+                Action::Outage => options.outputs().any(|output| output[0].0 == ***topic),
+                _ => false,
             };
+            let mut targets = Vec::from_iter(
+                topics
+                    .iter()
+                    .filter(is_aimed)
+                    .map(|topic| Some((*topic).clone())),
+            );
+            if targets.is_empty() {
+                targets.push(None);
+            }
             ranked.extend(targets.into_iter().map(|topic| {
                 (
                     rank,
@@ -92,6 +100,7 @@ fn aims(options: &Options, application: &Application, program: &Program, seed: u
     let mut aims = Schedule::new(seed)
         .with_other_effects(options.check.is_some())
         .with_isolated_errors()
+        .with_loss_faults(options.expect != Guarantee::AtMostOnce)
         .aims(&points);
     let is_covered = |aim: &Aim| {
         options.is_source()
@@ -106,6 +115,19 @@ fn aims(options: &Options, application: &Application, program: &Program, seed: u
     aims.sort_by_key(|aim| {
         (aim.action, aim.point.name.as_str()) != (Action::IsolatedError, "Produce")
     });
+    // Each wait for a rare commit is long, so the fault that most often repeats an effect comes first.
+    if application.commit_interval() > Some(REQUEST_WAIT)
+        && (options.check.is_some() || options.expect != Guarantee::AtLeastOnce)
+    {
+        aims.sort_by_key(|aim| {
+            (aim.action, aim.side, aim.point.kind)
+                != (Action::Kill, Side::Before, PointKind::Commit)
+        });
+    }
+    // It is worth its wait only once the traffic has shown such a commit, and then it is the most promising.
+    let has_early_commits = application.early_commits(program.indexes.clone()) > 0;
+    aims.retain(|aim| has_early_commits || aim.action != Action::KillAtEarlyCommit);
+    aims.sort_by_key(|aim| aim.action != Action::KillAtEarlyCommit);
     // It is in the schedule only if a write lacks `acks=all`, and then it nearly always finds a loss.
     aims.sort_by_key(|aim| aim.action != Action::LoseUnreplicated);
     if options.is_source() {

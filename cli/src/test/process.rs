@@ -1,7 +1,7 @@
 //! A user's command in a process group of its own.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -9,11 +9,14 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::{Pid, getpgid};
 
+use super::matcher::mentions;
+
 /// Waits for the end of its standard input, and kills its process group.
 const KEEPER: &str = "trap '' INT TERM HUP; read -r line; kill -s KILL 0";
 
 const TAIL_BYTES: u64 = 8 << 10;
 const TAIL_LINES: usize = 20;
+const RECORD_LINES: usize = 5;
 
 /// Dropping it kills every process in the group.
 #[derive(Debug)]
@@ -93,4 +96,15 @@ pub(super) fn tail(log: &Path) -> Vec<String> {
     });
     let mut lines = Vec::from_iter(String::from_utf8_lossy(&bytes).lines().map(str::to_owned));
     lines.split_off(lines.len().saturating_sub(TAIL_LINES))
+}
+
+/// Returns the last lines of a log that have one of these names.
+pub(super) fn lines_about(log: &Path, names: &[Vec<u8>]) -> Vec<String> {
+    let lines = File::open(log)
+        .into_iter()
+        .flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
+    let found = lines.filter(|line| names.iter().any(|name| mentions(line, name)));
+    let mut lines =
+        Vec::from_iter(found.map(|line| format!("{:.400}", String::from_utf8_lossy(&line).trim())));
+    lines.split_off(lines.len().saturating_sub(RECORD_LINES))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use highwater_testkit::{Counts, Warning};
+use highwater_testkit::{Action, Counts, Warning};
 use serde_json::{Value, json};
 
 use super::Options;
@@ -27,6 +27,8 @@ pub(super) struct Report {
     pub(super) unreached: Vec<Planned>,
     /// Faults for which the time or the input did not suffice.
     pub(super) untried: Vec<Planned>,
+    /// What the program has logged about the record of a violation.
+    pub(super) log_lines: Vec<String>,
     seed: u64,
     guarantee: String,
     program: String,
@@ -44,6 +46,7 @@ struct Outcome<'a> {
     time: Duration,
     story: Vec<(Duration, String)>,
     counts: Counts,
+    commit_interval: Option<Duration>,
     coverage: Coverage,
     cause: Option<Cause>,
     last_output: &'a [(String, Vec<String>)],
@@ -61,6 +64,7 @@ impl Report {
             faults: Vec::new(),
             unreached: Vec::new(),
             untried: Vec::new(),
+            log_lines: Vec::new(),
             seed,
             guarantee,
             program: Vec::from_iter(
@@ -86,7 +90,10 @@ impl Report {
             self.unreached
                 .iter()
                 .chain(&self.untried)
-                .filter(|planned| planned.aim.is_essential()),
+                // The warning `early-commit` covers that fault.
+                .filter(|planned| {
+                    planned.aim.is_essential() && planned.aim.action != Action::KillAtEarlyCommit
+                }),
         );
         let advice = if options.input.is_some() && !options.reads.is_empty() {
             "give it more records, or put {n} into them"
@@ -157,6 +164,7 @@ impl Report {
             time,
             story: state.timeline.story(),
             counts: state.application.counts(),
+            commit_interval: state.application.commit_interval(),
             coverage,
             cause,
             last_output,
@@ -225,6 +233,10 @@ impl Report {
                 .take(STORY_LINES)
                 .map(|(time, text)| format!("  {:8.3} s  {text}", time.as_secs_f64())),
         );
+        if !self.log_lines.is_empty() {
+            lines.push("The program's log about this record:".to_owned());
+            lines.extend(self.log_lines.iter().map(|line| format!("  {line}")));
+        }
         if let Err(Stop::Unknown(_)) = outcome.result {
             for (name, output) in outcome.last_output {
                 lines.push(format!(
@@ -244,6 +256,7 @@ impl Report {
                 .map(|warning| format!("Warning ({}): {}", warning.code, warning.message)),
         );
         lines.extend(self.figures(outcome));
+        lines.extend(is_kept.then(|| format!("Logs: {}", self.out.join("*.log").display())));
         lines.extend(
             is_kept.then(|| format!("Timeline: {}", self.out.join("timeline.html").display())),
         );
@@ -331,12 +344,14 @@ impl Report {
                 "message": finding.message,
                 "record": finding.id.as_deref().map(String::from_utf8_lossy),
                 "story": story,
+                "log": self.log_lines,
             })),
             "reason": (verdict == "unknown").then_some(&outcome.message),
             "warnings": Value::from_iter(self.warnings.iter().map(|warning| json!({"code": warning.code, "message": warning.message}))),
             "faults": Value::from_iter(self.faults.iter().map(|(time, kind, text)| json!({"seconds": seconds(time), "kind": name_of(kind), "text": text}))),
             "unreached_faults": aims(&self.unreached),
             "untried_faults": aims(&self.untried),
+            "commit_interval_seconds": outcome.commit_interval.as_ref().map(seconds),
             "topics": outcome.coverage.topics,
             "not_tried": outcome.coverage.gaps,
             "counts": {

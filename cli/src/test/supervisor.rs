@@ -15,7 +15,7 @@ use super::file::Program;
 use super::gateway::{Gate, Gateway, Lane};
 use super::groups::expire;
 use super::judge::Stop;
-use super::process::{ProcessGroup, tail};
+use super::process::{ProcessGroup, lines_about, tail};
 use crate::out::Failure;
 use crate::sandbox::Variables;
 
@@ -132,6 +132,15 @@ impl<'a> Supervisor<'a> {
         self.indexes()
             .map(|index| (self.options.instance_name(index), tail(&self.log(index))))
             .collect()
+    }
+
+    /// Returns the instances' last lines of output that have one of these names, each after its instance's name.
+    pub(super) fn lines_about(&self, names: &[Vec<u8>]) -> Vec<String> {
+        let of = |index| {
+            let lines = lines_about(&self.log(index), names).into_iter();
+            lines.map(move |line| format!("{}: {line}", self.options.instance_name(index)))
+        };
+        self.indexes().flat_map(of).collect()
     }
 
     pub(super) fn is_running(&self, index: usize) -> bool {

@@ -19,6 +19,9 @@ const STANDBY_WAIT: Duration = Duration::from_secs(3);
 /// How long the faults wait for the outputs of the first records. That shows what the program does without faults, such as filtering.
 pub(super) const FIRST_OUTPUT_WAIT: Duration = Duration::from_secs(3);
 
+/// The default of `commit.interval.ms` in Kafka Streams. Any other program without a commit may keep its offsets elsewhere.
+const STREAMS_COMMIT_INTERVAL: Duration = Duration::from_secs(30);
+
 /// The load runs for this many IDs before the first fault.
 const FIRST_IDS: usize = 5;
 
@@ -110,7 +113,29 @@ impl Run<'_> {
         self.groups.configure_share_groups().await?;
         self.set_flowing(true);
         self.feed.burst();
-        let deadline = clock::mono() + REQUEST_WAIT + self.startup;
+        let wait = REQUEST_WAIT + self.startup;
+        if self.await_commits(wait).await? {
+            return Ok(());
+        }
+        let is_streams = self.gateway.state().application.is_kafka_streams();
+        if !is_streams {
+            self.find_batch_size().await?;
+        }
+        if !self.groups.has_commits() && !self.gateway.state().application.groups().is_empty() {
+            self.advise_on_commits(&format!("has not committed within {} s", wait.as_secs()));
+            if is_streams {
+                // A record that just missed the commit would cost another interval.
+                self.set_flowing(false);
+                self.await_commits(STREAMS_COMMIT_INTERVAL).await?;
+                self.set_flowing(true);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns true if each partition has a commit within `limit`.
+    async fn await_commits(&mut self, limit: Duration) -> Result<bool, Stop> {
+        let deadline = clock::mono() + limit;
         let partitions =
             Vec::from_iter(self.options.inputs().flat_map(|(topic, count)| {
                 (0..*count).map(|partition| (topic.clone(), partition))
@@ -122,7 +147,7 @@ impl Run<'_> {
         {
             self.supervisor.sleep(TICK).await?;
         }
-        Ok(())
+        Ok(clock::mono() < deadline)
     }
 
     async fn await_first_outputs(&mut self) -> Result<(), Stop> {

@@ -38,6 +38,8 @@ pub(crate) struct Instance {
     pub(crate) assignments: u64,
     /// The times from a delivery to the next write or commit.
     work: VecDeque<Duration>,
+    /// The times from a delivery to the next commit, while no fault affected it.
+    commit_delays: VecDeque<Duration>,
     /// `None` while it is down.
     pub(crate) run: Option<Run>,
 }
@@ -49,6 +51,10 @@ pub(crate) struct Run {
     pub(crate) is_ready: bool,
     pub(crate) has_fetched: bool,
     pub(crate) is_stalled: bool,
+    /// The topic that rejects its writes.
+    pub(crate) outage: Option<String>,
+    /// When it first received records after its last commit.
+    pub(crate) uncommitted_since: Option<Duration>,
     pub(crate) is_spared: bool,
     pub(crate) members: BTreeSet<Member>,
     /// The offset at which it began to fetch each partition.
@@ -56,6 +62,12 @@ pub(crate) struct Run {
     /// The instance that has taken one of its transactional IDs while no fault affected it, and that ID.
     pub(crate) displaced_by: Option<(usize, String)>,
     delivered_at: Option<Duration>,
+}
+
+fn median(times: &VecDeque<Duration>) -> Option<Duration> {
+    let mut times = Vec::from_iter(times.iter().copied());
+    times.sort_unstable();
+    times.get(times.len() / 2).copied()
 }
 
 /// Returns the step that a request is.
@@ -86,9 +98,26 @@ impl Instance {
 
     /// Returns the usual time for which it works on delivered records.
     pub(crate) fn work_time(&self) -> Option<Duration> {
-        let mut times = Vec::from_iter(self.work.iter().copied());
-        times.sort_unstable();
-        times.get(times.len() / 2).copied()
+        median(&self.work)
+    }
+
+    pub(crate) fn commit_interval(&self) -> Option<Duration> {
+        median(&self.commit_delays)
+    }
+
+    /// Records a commit of new offsets.
+    pub(super) fn on_commit(&mut self, now: Duration) {
+        self.progress += 1;
+        self.commits += 1;
+        if let Some(since) = self
+            .run
+            .as_mut()
+            .and_then(|run| run.uncommitted_since.take())
+            && !self.is_busy
+        {
+            self.commit_delays.push_front(now.saturating_sub(since));
+            self.commit_delays.truncate(WORK_SAMPLES);
+        }
     }
 
     pub(super) fn on_request(&mut self, request: &Request, point: &Point, now: Duration) {
@@ -163,6 +192,10 @@ impl Instance {
         if !response.reads.is_empty() {
             run.delivered_at.get_or_insert(now);
             run.is_spared = response.delivery_count >= SPARED_DELIVERY_COUNT;
+            run.outage.take_if(|_| run.is_spared);
+            if !self.is_busy {
+                run.uncommitted_since.get_or_insert(now);
+            }
         }
     }
 }

@@ -97,7 +97,9 @@ impl Client {
     }
 
     fn arm(&mut self, action: Action) -> Ticket {
-        let aims = Schedule::new(1).aims(&[Point::new(PointKind::UnsafeWrite, "Produce")].into());
+        let aims = Schedule::new(1)
+            .with_loss_faults(true)
+            .aims(&[Point::new(PointKind::UnsafeWrite, "Produce")].into());
         let aim = aims
             .into_iter()
             .find(|aim| (aim.action, aim.side) == (action, Side::Before))
@@ -203,4 +205,35 @@ fn an_isolated_error_waits_for_its_instances_and_its_topic() {
     let response = client.receive(&ProduceResponse::default());
     assert_eq!(response.responses[0].partition_responses[0].error_code, -1);
     assert_eq!(client.application.usage()["t"].sent, 1);
+}
+
+#[test]
+fn an_outage_lasts_until_its_limit_or_a_restart() {
+    for is_restarted in [false, true] {
+        let mut client = Client::new();
+        let is_rejected = |client: &mut Client| {
+            client.produce(1);
+            !client
+                .receive(&ProduceResponse::default())
+                .responses
+                .is_empty()
+        };
+        let ticket = client.arm(Action::Outage);
+        assert!(is_rejected(&mut client));
+        let mut episode = client.application.disarm(ticket).unwrap();
+        for second in [0, 14] {
+            episode.next(&mut client.application, Duration::from_secs(second));
+            assert!(is_rejected(&mut client));
+        }
+        if is_restarted {
+            client.application.on_exit(0);
+            client.application.on_start(0);
+        }
+        let now = Duration::from_secs(if is_restarted { 14 } else { 15 });
+        assert_eq!(
+            episode.next(&mut client.application, now),
+            Some(Operation::Release)
+        );
+        assert!(!is_rejected(&mut client));
+    }
 }

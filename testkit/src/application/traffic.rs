@@ -51,13 +51,12 @@ impl Application {
         let point = point_of(&request);
         self.observe_request(index, &request, &point, now);
         forward.description = self.is_narrating.then(|| describe::request(&request));
-        match self.strike(index, &point, Side::Before, |action, _| {
-            applies_to(action, &request)
-        }) {
+        match self.fault_for(index, &point, &request) {
             Some((
                 action @ (Action::RetriableError
                 | Action::FatalError
                 | Action::IsolatedError
+                | Action::Outage
                 | Action::LoseUnreplicated),
                 topic,
             )) => {
@@ -72,6 +71,7 @@ impl Application {
                     stand_in(&request)
                 };
             }
+            Some((Action::KillAtEarlyCommit, _)) => {}
             Some(_) => forward.is_held = true,
             None => {
                 forward.is_held = request.acks.is_some()
@@ -83,6 +83,34 @@ impl Application {
         }
         conversation.expect(request);
         forward
+    }
+
+    /// Returns the fault that strikes a request or still lasts, and its topic.
+    fn fault_for(
+        &mut self,
+        index: usize,
+        point: &Point,
+        request: &Request,
+    ) -> Option<(Action, Option<String>)> {
+        let is_early = self
+            .story
+            .commits_unsent(self.instances[index].group(), request);
+        let struck = self.strike(index, point, Side::Before, |action, _| {
+            applies_to(action, request) && (is_early || action != Action::KillAtEarlyCommit)
+        });
+        let run = self.instances[index].run.as_mut()?;
+        let mut topics = request.writes.iter().map(|batch| &batch.partition.0);
+        match struck {
+            Some((Action::Outage, topic)) => {
+                run.outage = topic.or_else(|| topics.clone().next().cloned())
+            }
+            Some(other) => return Some(other),
+            None => {}
+        }
+        let topic = topics.find(|topic| {
+            run.outage.as_ref() == Some(topic) && applies_to(Action::Outage, request)
+        })?;
+        Some((Action::Outage, Some(topic.clone())))
     }
 
     fn on_response(
@@ -223,8 +251,7 @@ impl Application {
                 .or_default();
             // A periodic commit of the same offsets is no progress.
             if std::mem::replace(committed, offsets.end) != offsets.end {
-                self.instances[index].progress += 1;
-                self.instances[index].commits += 1;
+                self.instances[index].on_commit(now);
             }
         }
     }
@@ -237,7 +264,7 @@ fn applies_to(action: Action, request: &Request) -> bool {
         && request.writes.iter().any(|batch| batch.sequence == Some(0));
     match action {
         Action::RetriableError => request.acks != Some(0) && !is_first_batch,
-        Action::FatalError | Action::IsolatedError => request.acks != Some(0),
+        Action::FatalError | Action::IsolatedError | Action::Outage => request.acks != Some(0),
         _ => true,
     }
 }
@@ -249,7 +276,8 @@ fn error_for(action: Action, request: &Request) -> ErrorCode {
         (Action::RetriableError, _) => ErrorCode::CoordinatorLoadInProgress,
         (Action::FatalError, "Produce") => ErrorCode::TopicAuthorizationFailed,
         (Action::FatalError, _) => ErrorCode::GroupAuthorizationFailed,
-        (Action::IsolatedError, "Produce") => ErrorCode::UnknownServerError,
+        // A client would hide a retriable error from its application for minutes.
+        (Action::IsolatedError | Action::Outage, "Produce") => ErrorCode::UnknownServerError,
         (Action::IsolatedError, "TxnOffsetCommit") => ErrorCode::IllegalGeneration,
         (Action::IsolatedError, _) => ErrorCode::RebalanceInProgress,
         _ => ErrorCode::None,

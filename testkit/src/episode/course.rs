@@ -5,10 +5,13 @@ use std::time::Duration;
 use super::{Operation, POLL_INTERVAL, Timing};
 use crate::application::Instance;
 use crate::mix;
-use crate::schedule::Action;
+use crate::schedule::{Action, OUTAGE};
 
 /// A commit within this time after the writes have stalled is taken to cover only earlier writes.
 const COMMIT_IN_FLIGHT: Duration = Duration::from_millis(300);
+
+/// How long an instance's other workers get to finish later records, while one write is stalled.
+const OTHER_WORKERS: Duration = Duration::from_secs(2);
 
 /// How long writes stay stalled after SIGTERM. That exposes an instance that exits without flushing its producer.
 const STALL_AT_SHUTDOWN: Duration = Duration::from_secs(1);
@@ -32,6 +35,10 @@ pub(super) enum Condition {
     CommittedAgain,
     /// The records that the instance had received when the fault struck are committed.
     Committed,
+    /// The instance has committed past a write that the fault has kept from the broker.
+    CommittedPast,
+    /// The same, or the instance has exited or is spared.
+    OutageOver,
     /// The instance has written again to the partitions of the Produce that the fault has struck, or has exited.
     Rewritten,
     /// The instance has received an assignment since the wait began.
@@ -53,7 +60,7 @@ pub(super) enum Step {
     Await(Condition, Duration),
     /// Kills and starts the instance if the last condition came true.
     RestartIfMet,
-    /// Lets the held messages pass, and stops stalling writes.
+    /// Lets the held messages pass, and stops stalling or rejecting writes.
     Release,
     ExpireSessions,
     ExpireTransactions,
@@ -100,6 +107,24 @@ pub(super) fn course(
             Step::RestartIfMet,
             Step::Release,
         ]),
+        Action::StallOneWrite => steps.extend([
+            Await(
+                Condition::CommittedPast,
+                timing
+                    .delay
+                    .min(OTHER_WORKERS + instance.commit_interval().unwrap_or(timing.delay)),
+            ),
+            Step::RestartIfMet,
+            Step::Release,
+        ]),
+        Action::KillAtEarlyCommit => {
+            steps.extend([Do(Sleep(COMMIT_IN_FLIGHT)), Do(Kill), Do(Start)])
+        }
+        Action::Outage => steps.extend(
+            [Await(Condition::OutageOver, OUTAGE), Step::Release]
+                .into_iter()
+                .chain(aftermath),
+        ),
         Action::Pause => {
             steps.extend([Do(Pause), Step::ExpireSessions]);
             // Some zombies wake while their successor works on the same records. Others wake when it has gone on to new ones, so that

@@ -1,11 +1,13 @@
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.common.utils.Bytes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
+import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.Stores;
 
 /**
@@ -15,9 +17,14 @@ import org.apache.kafka.streams.state.Stores;
  * <li>default-guarantee: leaves processing.guarantee at at_least_once.
  * </ul>
  */
-public final class Counter extends Service {
+public class Counter extends Service {
     public static void main(String[] arguments) {
         new Counter().start(arguments, "default-guarantee");
+    }
+
+    Materialized<String, Long, KeyValueStore<Bytes, byte[]>> store() {
+        // The cache would merge the updates of a key.
+        return Materialized.<String, Long>as(Stores.inMemoryKeyValueStore("counts")).withCachingDisabled();
     }
 
     @Override
@@ -35,8 +42,7 @@ public final class Counter extends Service {
         builder.stream("orders", Consumed.with(Serdes.String(), Serdes.String()))
                 .mapValues(order -> work(order))
                 .groupByKey(Grouped.with(Serdes.String(), Serdes.String()))
-                // The cache would merge the updates of a key.
-                .count(Materialized.<String, Long>as(Stores.inMemoryKeyValueStore("counts")).withCachingDisabled())
+                .count(store())
                 .toStream()
                 .mapValues(count -> "{\"count\":" + count + "}")
                 .to("counts", Produced.with(Serdes.String(), Serdes.String()));

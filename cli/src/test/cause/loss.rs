@@ -10,6 +10,8 @@ use crate::test::options::has_topic;
 use crate::test::warm_up::FIRST_OUTPUT_WAIT;
 
 const USE_OUTBOX: &str = "Respond only after the write is acknowledged, or store the record in an outbox first, and delete it there only after the acknowledgement.";
+const CHECK_EACH_SEND: &str = "Wait for the result of each send before you commit. After a failure, send the record again, or exit without committing. A client with automatic commits usually also commits when it closes.";
+const NEVER_GIVE_UP: &str = "When the retries are used up, keep trying, exit without committing, or write the record to a dead-letter topic. Spring Kafka's DefaultErrorHandler logs and commits a record after ten attempts, unless you give it an unlimited BackOff or a recoverer.";
 const FILTER_HINT: &str =
     "If the program filters records on purpose, judge it with --check instead of --writes.";
 
@@ -98,7 +100,8 @@ impl Case<'_> {
         }
         match (stages.last(), commit) {
             (Some(stage), Some(commit)) => Some(self.never_sent(stage, commit)),
-            (Some(_), None) => None,
+(Some(stage), None) => self.history.steps.values().flatten().all(|step| step.event != Event::Committed).then(|| cause("commit-before-write",
+format!("{} received {record} and never sent it, and the program then resumed after it, from offsets that it stores itself", self.actor(stage)), COMMIT_LATER)),
             (None, _) if self.options.load.is_some() => Some(cause(
                 "accept-before-write",
                 format!("the program accepted {record}, but never sent it"),
@@ -262,13 +265,21 @@ impl Case<'_> {
                 "After an abort, go back to the last committed offsets or exit, and commit offsets only inside the transaction.",
             ),
             (Event::Rejected(error), _) if commit.is_some_and(|commit| commit.time > last.time) => {
+                let attempts = writes
+                    .iter()
+                    .filter(|step| step.event == last.event)
+                    .count();
+                let (times, advice) = match attempts {
+                    1 => (String::new(), CHECK_EACH_SEND),
+                    _ => (format!(" {attempts} times"), NEVER_GIVE_UP),
+                };
                 cause(
                     "ignored-send-error",
                     format!(
-                        "{} committed {record} although its write to {topic} had failed with {error}",
+                        "{} committed {record} although its write to {topic} had failed with {error}{times}",
                         self.actor(commit?)
                     ),
-                    "Wait for the result of each send before you commit. After a failure, send the record again, or exit without committing. A client with automatic commits usually also commits when it closes.",
+                    advice,
                 )
             }
             (_, Some(commit)) => cause(

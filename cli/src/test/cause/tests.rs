@@ -36,7 +36,7 @@ fn explain(kind: Kind, story: &str) -> Cause {
         options: &options,
         history: &History {
             steps: [("r".into(), steps)].into(),
-            exits: Vec::new(),
+            ..History::default()
         },
         finding: &Finding {
             topics: options.writes.clone(),

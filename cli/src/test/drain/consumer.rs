@@ -8,7 +8,8 @@ use highwater_testkit::Warning;
 use super::{Idle, SETTLED, TICK};
 use crate::test::Run;
 use crate::test::check::{self, Failed};
-use crate::test::judge::{Finding, Stop};
+use crate::test::feed::Fed;
+use crate::test::judge::{Finding, Problem, Stop};
 
 /// A running consumer sends a fetch or a heartbeat within this time. Time without one is not idle time, because the program may be
 /// frozen or starved of CPU time.
@@ -40,9 +41,10 @@ struct Evidence {
 impl Run<'_> {
     pub(super) async fn drain_consumer(&mut self) -> Result<(), Stop> {
         let (began, mut shown, mut seen) = (clock::mono(), clock::mono(), Evidence::default());
+        let mut pushed_ends = None;
         loop {
             self.supervisor.sleep(TICK).await?;
-            let Some(ends) = self.feed.ends() else {
+            let Some(ends) = pushed_ends.clone().or_else(|| self.feed.ends()) else {
                 continue;
             };
             // The offsets first, so that the output of every committed record has been read.
@@ -65,10 +67,25 @@ impl Run<'_> {
                 is_alive,
             );
             let is_committed = lag == Some(0) && !self.has_other_work();
-            let is_quiet = seen.results.time.min(seen.work.time) >= self.quiet_time();
+            let idle = seen.results.time.min(seen.work.time);
+            let is_quiet = idle >= self.quiet_time();
+            let is_holding =
+                lag > Some(0) && !self.has_other_work() && self.is_holding(&ends, idle);
+            let has_check = self.options.check.is_some();
+            if is_holding
+                && !has_check
+                && pushed_ends.is_none()
+                && !self.judge.proves_completion()
+                && !self.feed.is_exhausted()
+            {
+                self.push_out(&ends).await?;
+                pushed_ends = Some(ends);
+                continue;
+            }
             let is_second_look = is_quiet && seen.earlier_backlog.is_some();
             // A program that keeps its offsets elsewhere, or commits too few, is judged by its effects alone.
             let is_due = is_committed && has_commits && seen.results.time >= SETTLED
+                || is_holding && has_check
                 || is_quiet
                     && (is_committed || self.judge.proves_completion())
                     && (is_second_look || seen.is_revived);
@@ -76,22 +93,40 @@ impl Run<'_> {
             let finding = match missing {
                 None if is_due => match self.check(&mut seen, is_second_look).await? {
                     None => {
-                        self.warn_of_lag(lag);
+                        self.is_holding_allowed |= is_holding && has_check;
+                        if lag != Some(0) || pushed_ends.is_some() {
+                            self.warn_of_lag();
+                        }
                         return Ok(());
                     }
                     failed => failed,
                 },
                 missing => missing,
             };
-            let (backlog, last_change) = (
-                self.groups.backlog_at_start(&ends),
-                seen.results.since.max(seen.work.since),
-            );
+            let skipped = self
+                .skipped(finding.as_ref().filter(|_| lag.is_some()))
+                .await?;
+            let is_as_usual = is_holding
+                && self.is_holding_allowed
+                && finding
+                    .as_ref()
+                    .is_some_and(|finding| finding.kind == Problem::Check);
+            let backlog = match &skipped {
+                Some(fed) => self.groups.backlog_at_start(&fed.end()),
+                None if is_as_usual => 0,
+                None => self.groups.backlog_at_start(&ends),
+            };
+            let is_overdue = seen.earlier_backlog.is_none()
+                && skipped
+                    .as_ref()
+                    .is_some_and(|fed| self.is_abandoned(&fed.id));
+            let last_change = seen.results.since.max(seen.work.since) + self.long_commit_interval();
             let waiting = finding
                 .as_ref()
                 .filter(|_| lag == Some(0))
                 .and_then(|finding| self.judge.waiting(finding));
-            let is_committed = is_committed && waiting.is_none();
+            let is_committed =
+                (is_committed || is_as_usual || skipped.is_some()) && waiting.is_none();
             let state = waiting.unwrap_or_else(|| describe(lag, backlog, is_alive));
             match finding {
                 _ if seen.check_changes != changes => {}
@@ -99,7 +134,10 @@ impl Run<'_> {
                     return Err(self.judge.conclude(finding));
                 }
                 // Each restart shows how far the program has come, so another is worthwhile as long as that changes.
-                _ if is_committed && is_quiet && seen.earlier_backlog != Some(backlog) => {
+                _ if is_committed
+                    && (is_quiet || is_overdue)
+                    && seen.earlier_backlog != Some(backlog) =>
+                {
                     self.restart_consumer(&mut seen).await?;
                     seen.earlier_backlog = Some(if seen.earlier_backlog.is_some() {
                         backlog
@@ -164,14 +202,33 @@ impl Run<'_> {
             .all(is_input)
     }
 
-    fn warn_of_lag(&mut self, lag: Option<usize>) {
-        if lag != Some(0) {
-            let message =
-                "the program has processed its input, but does not commit all of it".to_owned();
-            self.report
-                .warnings
-                .push(Warning::new("uncommitted", message));
-        }
+    fn warn_of_lag(&mut self) {
+        let message =
+            "the program has received its input, but does not commit all of it".to_owned();
+        self.report
+            .warnings
+            .push(Warning::new("uncommitted", message));
+    }
+
+    /// Returns the record of a finding if every group has gone past it. A share group may have acknowledged only later records.
+    async fn skipped(&mut self, finding: Option<&Finding>) -> Result<Option<Fed>, Stop> {
+        let fed = finding.and_then(|finding| self.judge.skipped(finding));
+        let Some(fed) = fed.filter(|fed| !fed.topic().is_empty() && !self.has_other_work()) else {
+            return Ok(None);
+        };
+        Ok((self.groups.lag(&fed.end()).await? == 0).then_some(fed))
+    }
+
+    /// Returns true if nothing has happened to a record for the quiet time.
+    fn is_abandoned(&self, id: &[u8]) -> bool {
+        let last = self
+            .gateway
+            .state()
+            .history
+            .of(id)
+            .last()
+            .map(|step| step.time);
+        last.is_some_and(|time| time + self.quiet_time() < self.gateway.now())
     }
 
     async fn restart_consumer(&mut self, seen: &mut Evidence) -> Result<(), Stop> {
@@ -223,7 +280,9 @@ fn describe(lag: Option<usize>, backlog: usize, is_alive: bool) -> String {
         _ if !is_alive => "it sends no fetches or heartbeats".to_owned(),
         None => "it has an open transaction".to_owned(),
         Some(0) if backlog > 0 => {
-            format!("it last started {backlog} offsets before the end of its input")
+            format!(
+                "it read {backlog} records again after its last start, and may still be processing them"
+            )
         }
         Some(0) => "it has committed its input, but is not idle".to_owned(),
         Some(lag) => format!("it has not committed the last {lag} offsets of its input"),

@@ -166,6 +166,9 @@ impl Judge<'_> {
         if self.is_self_reported() && options.check.is_none() {
             gaps.push("records that the program drops before it sends them, which need --load, --input or --check".to_owned());
         }
+        if !options.reads.is_empty() && self.gateway.state().application.committed().is_empty() {
+            gaps.push("faults at commits, because the program made none".to_owned());
+        }
         Coverage {
             input_records: self.feed.count(),
             output_records: self.output.results().count(),
@@ -198,14 +201,37 @@ impl Judge<'_> {
             warnings.push(Warning::new(
                 "unmatched",
                 format!(
-                    "{} output records have no {}, and were ignored",
+                    "{} output records {}have no {}, and were ignored",
                     unmatched.len(),
+                    if self.require_decoded(false).is_ok() {
+                        ""
+                    } else {
+                        "cannot be decoded or "
+                    },
                     self.options.matcher(&first.partition.0)
                 ),
             ));
         }
         if !has_passed {
             return warnings;
+        }
+        let early = self
+            .gateway
+            .state()
+            .application
+            .early_commits(0..self.options.instances());
+        if early > 0 && self.options.expect != Guarantee::AtMostOnce {
+            let message = format!(
+                "{early} records were committed before their write was acknowledged. No fault lost one, but a crash can, unless the program stores them first, as in an outbox"
+            );
+            warnings.push(Warning::new("early-commit", message));
+        }
+        if let dead @ [(_, topic), ..] = &self.dead_letters()[..] {
+            let message = format!(
+                "{} records are only in a dead-letter topic such as {topic}, after a fault rejected their writes",
+                dead.len()
+            );
+            warnings.push(Warning::new("dead-letters", message));
         }
         let empty = Vec::from_iter(
             self.counts()

@@ -28,6 +28,7 @@ impl Judge<'_> {
     }
 
     fn require_evidence(&self, finding: &Finding) -> Result<(), Stop> {
+        self.require_decoded(finding.kind == Problem::Check)?;
         // A wrong option is more likely than a program that loses everything.
         self.require_traffic()?;
         let message = &finding.message;
@@ -38,9 +39,10 @@ impl Judge<'_> {
                     "{message}; it has never passed, and no fault had struck, so either --check or the program is broken"
                 ))
             }
-            Problem::Delivery(Kind::Lost) => {
-                self.waiting(finding).or_else(|| self.diverted(finding))
-            }
+            Problem::Delivery(Kind::Lost) => self
+                .acknowledged(finding)
+                .or_else(|| self.waiting(finding))
+                .or_else(|| self.diverted(finding)),
             _ => self.waiting(finding),
         };
         why.map_or(Ok(()), |why| Err(Stop::Unknown(why)))
@@ -48,6 +50,10 @@ impl Judge<'_> {
 
     /// Fails if a pass would not mean what it says.
     pub(super) fn require_coverage(&self) -> Result<(), Stop> {
+        if self.options.expect != Guarantee::AtLeastOnce {
+            // It could be a duplicate.
+            self.require_decoded(false)?;
+        }
         self.require_traffic()?;
         self.options.outputs().try_for_each(|output| {
             self.require_unique_ids(output, true)?;
@@ -127,6 +133,7 @@ impl Judge<'_> {
         else {
             return Ok(());
         };
+        self.require_decoded(false)?;
         let matcher = self.options.matcher(topic);
         let found = first.id.as_ref().map_or_else(
             || format!("has no {matcher}"),

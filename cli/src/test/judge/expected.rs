@@ -40,9 +40,17 @@ impl Judge<'_> {
 
     /// Returns the records that need a record in this output.
     pub(super) fn expected(&self, output: &[Topic]) -> Vec<Entry> {
-        if self.is_self_reported() {
-            return self.sent();
-        }
+        let mut entries = if self.is_self_reported() {
+            self.sent()
+        } else {
+            self.fed(output)
+        };
+        let dead = BTreeMap::from_iter(self.dead_letters());
+        entries.retain(|entry| !dead.contains_key(&entry.id));
+        entries
+    }
+
+    fn fed(&self, output: &[Topic]) -> Vec<Entry> {
         let entry = |Fed {
                          id,
                          partition: (topic, partition),
@@ -80,6 +88,7 @@ impl Judge<'_> {
         let records = feed
             .records
             .iter()
+            .take(self.owed_records.unwrap_or(usize::MAX))
             .filter(|fed| self.feeds(fed.topic(), output));
         // The last record of an ID completes a join.
         records
