@@ -18,10 +18,17 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><version>5.9.3</version><scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>6.2.11</version><scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId><artifactId>spring-test</artifactId><version>6.2.11</version><scope>provided</scope>
+    </dependency>
   </dependencies>
 
   <build>
     <resources>
+      <resource><directory>src/main/resources</directory></resource>
       <resource>
         <directory>${highwater.directory}</directory>
         <includes><include>highwater</include></includes>

@@ -74,6 +74,12 @@ public final class Sandbox implements AutoCloseable {
         return request("GET", "status");
     }
 
+    /** Returns a topic's number of partitions, or 0 if it does not exist. */
+    int partitions(String topic) {
+        var list = Pattern.compile(Pattern.quote("\"" + topic + "\":[{\"isr\"") + ".*?}]").matcher(status());
+        return list.find() ? (int) list.group().chars().filter(letter -> letter == '{').count() : 0;
+    }
+
     /** Creates a topic. */
     public void createTopic(String topic, int partitions) {
         request("POST", "create-topic", "topic", topic, "partitions", partitions);
