@@ -243,7 +243,8 @@ def share_groups(call, name, named):
     call("ShareGroupDescribe", group_ids=["sharers", "consumers", "unknown"], include_authorized_operations=True, only=without_epochs)
     call("AlterShareGroupOffsets with a member", **group, topics=offsets)
     call("OffsetCommit of sharers", **group, generation_id_or_member_epoch=-1, topics=[named | {"partitions": [{"committed_offset": 1}]}])
-    limits = {"max_wait_ms": 500, "max_bytes": 1 << 20, "max_records": 1, "batch_size": 1}
+    # One request must suffice, because a second would open the session again.
+    limits = {"max_wait_ms": 8_000, "max_bytes": 1 << 20, "max_records": 1, "batch_size": 1}
     call("ShareFetch without a session", **member, **limits, share_session_epoch=1)
     call("ShareFetch", **member, **limits, topics=rows(), until=acquired, only=acquired)
     call("ShareAcknowledge with epoch 0", **member, topics=rows((0, 1)))
