@@ -158,7 +158,7 @@ impl Run<'_> {
     fn untried(&self, progress: &Progress) -> Vec<Planned> {
         let mut faults = plan::round(
             self.options,
-            &self.gateway.state().application,
+            &self.gateway.state(),
             self.seed.wrapping_add(progress.round),
         );
         faults.retain(|planned| !progress.tried.contains(planned));

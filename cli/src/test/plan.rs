@@ -7,6 +7,7 @@ use highwater_testkit::{Action, Aim, Application, Point, PointKind, Schedule, Si
 use super::Options;
 use super::faults::REQUEST_WAIT;
 use super::file::Program;
+use super::gateway::State;
 use super::options::{FaultKind, Guarantee};
 
 /// A program gets faults of their own for at most this many of the topics that it writes.
@@ -34,7 +35,12 @@ impl Planned {
 }
 
 /// Returns the faults of a round, in which the programs take turns.
-pub(super) fn round(options: &Options, application: &Application, seed: u64) -> Vec<Planned> {
+pub(super) fn round(options: &Options, state: &State, seed: u64) -> Vec<Planned> {
+    let (application, usual) = (
+        &state.application,
+        state.history.topics_before_rejection.as_ref(),
+    );
+    let is_required = |topic: &str| options.outputs().any(|output| output[0].0 == topic);
     let mut ranked = Vec::new();
     for (index, program) in options.programs.iter().enumerate() {
         let written = application.usage().iter().filter(|(_, usage)| {
@@ -44,6 +50,12 @@ pub(super) fn round(options: &Options, application: &Application, seed: u64) -> 
                 .any(|writer| program.indexes.contains(writer))
         });
         let mut topics = Vec::from_iter(written.map(|(topic, _)| topic));
+        // A fault would wait in vain for a write to a topic that only other faults fill.
+        topics.retain(|topic| {
+            is_required(topic)
+                || usual.is_none_or(|usual| usual.contains(*topic))
+                || options.topics().any(|(name, _)| name == *topic)
+        });
         topics.sort_by_key(|topic| !options.is_output(topic));
         topics.truncate(if topics.len() > 1 {
             MAX_AIMED_TOPICS
@@ -58,7 +70,7 @@ pub(super) fn round(options: &Options, application: &Application, seed: u64) -> 
             let is_aimed = |topic: &&&String| match aim.action {
                 Action::IsolatedError | Action::StallWrites => aim.point.name == "Produce",
                 // An outage is long, so only the required outputs get one each.
-                Action::Outage => options.outputs().any(|output| output[0].0 == ***topic),
+                Action::Outage => is_required(topic),
                 _ => false,
             };
             let mut targets = Vec::from_iter(
