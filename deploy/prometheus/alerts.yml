@@ -343,6 +343,7 @@ groups:
           runbook: docs/monitoring.md#consumer-lag
 
       # For hourly backups. The series come from `backup create --metrics-file`, or from kube-state-metrics.
+      # Narrow the two selectors if other CronJobs have such names.
       - alert: HighwaterBackupTooOld
         expr: >-
           time() - (highwater_backup_last_success_timestamp_seconds

@@ -220,22 +220,23 @@ def test_systemd_accepts_the_unit(binary, tmp_path, names):
     assert done.returncode == 0 and not any(name in done.stderr for name in names), done.stderr
 
 
-def test_the_backup_unit_adds_a_cut_each_time_and_expires_once_a_day(binary, nodes, tmp_path):
+def test_the_backup_unit_adds_a_cut_each_time_and_expires_daily_or_after_a_failure(binary, nodes, tmp_path):
     node = nodes()
     run(binary, "produce", "orders", "-b", node.address, input="hello\n")
     text = (DEPLOY / "highwater-backup.service").read_text()
-    for old, new in {INSTALLED: binary.resolve(), "/var/lib/highwater-backup": tmp_path, "$$": "$", "$KEEP": "1ms",
-                     "$LOCATION": f"backup -b {node.address}"}.items():
-        text = text.replace(old, str(new))
+    (command,) = re.findall(r"^ExecStart=(.*)$", text.replace("\\\n", " ").replace("$$", "$"), re.M)
+    words = shlex.split(command.replace(INSTALLED, str(binary.resolve())))
+    variables = {"PATH": os.environ["PATH"], "LOCATION": f"backup -b {node.address}", "KEEP": "1ms"}
 
-    def cuts_after_a_run():
-        for command in re.findall(r"^ExecStart=(.*)$", text, re.M):
-            subprocess.run(shlex.split(command), cwd=tmp_path, check=True)
+    def cuts_after_a_run(exit_code=0):
+        assert subprocess.run(words, cwd=tmp_path, env=variables).returncode == exit_code
         return len(list(tmp_path.glob("backup/cuts/*")))
 
     assert [cuts_after_a_run(), cuts_after_a_run()] == [1, 2]
     run("touch", "-d", "25 hours ago", tmp_path / "expired")
-    assert cuts_after_a_run() == 1
+    assert [cuts_after_a_run(), cuts_after_a_run()] == [1, 2]
+    run(binary, "topics", "delete", "orders", "-b", node.address)
+    assert cuts_after_a_run(exit_code=1) == 1
 
 
 def test_the_unit_runs_one_node(binary, tmp_path):
