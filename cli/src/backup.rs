@@ -77,6 +77,14 @@ enum Command {
     },
 }
 
+/// Adds the next step to a failure's message.
+fn advise(failure: Failure, advice: &str) -> Failure {
+    match failure {
+        Failure::Said(why) => Failure::Said(format!("{why}; {advice}")),
+        other => other,
+    }
+}
+
 /// Connects to the cluster. Once it has responded, the retries outlast a broker's restart, unless `--timeout` limits them.
 async fn connect(reach: &Reach, prefix: &str) -> Result<Cluster, Failure> {
     let mut config = reach.config()?;
@@ -225,7 +233,12 @@ async fn expire(archive: &Archive, age: Duration, out: &mut Out) -> Result<(), F
             continue;
         }
         let earlier = last_kept.as_ref().filter(|_| cut.number < latest);
-        needed.extend(index::load(archive, &mut manifest, earlier).await?);
+        let advice = format!(
+            "cut {} needs it, so nothing expires: see docs/backup.md#expire",
+            cut.number
+        );
+        let indexes = index::load(archive, &mut manifest, earlier).await;
+        needed.extend(indexes.map_err(|failure| advise(failure, &advice))?);
         needed.extend(manifest.extents().map(|extent| extent.object.to_string()));
         // Otherwise an expired cut may be the last one that can be restored.
         if cut.number == latest {

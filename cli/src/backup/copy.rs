@@ -196,10 +196,7 @@ impl Run {
             });
         }
         if expected_from < chunk.start {
-            self.draft.warn(format!(
-                "some records of {} were deleted before they were copied",
-                place.0
-            ));
+            self.draft.warn_of_deleted_records(place);
         }
         if chunk.may_lack_tombstones && !self.accepts_gap(place, checked_in) {
             self.restart(

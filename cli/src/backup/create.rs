@@ -9,7 +9,7 @@ use highwater_client::mirror::{Error, Pace};
 use super::archive::Location;
 use super::copy::{Run, has_topic, retry};
 use super::draft::Draft;
-use super::{connect, metrics};
+use super::{advise, connect, metrics};
 use crate::mirror::selection::Selection;
 use crate::mirror::{access, rate, reporter};
 use crate::out::{Failure, Out, warn};
@@ -63,11 +63,9 @@ pub(super) async fn create(reach: &Reach, command: &Create, out: &mut Out) -> Re
         .await
     {
         let is_saved = run.draft.added_bytes > 0 && run.draft.checkpoint().await.is_ok();
-        return Err(match failure {
-            Failure::Said(why) if is_saved => {
-                Failure::Said(format!("{why}; the next run resumes this one"))
-            }
-            other => other,
+        return Err(match is_saved {
+            true => advise(failure, "the next run resumes this one"),
+            false => failure,
         });
     }
     warnings.extend(dropped_topics(&run));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use highwater_client::mirror::{Edge, Error, Filter, Groups, Kind, Offsets, Place};
+use highwater_client::mirror::{Edge, Error, Filter, Groups, Kind, Offsets, PendingCut, Place};
 use highwater_core::Offset;
 use highwater_io_real::clock;
 
@@ -61,7 +61,7 @@ impl Run {
             Ok((starts, self.cluster.offsets(&places, Edge::Stable).await?))
         })?;
         for (place, start) in &starts {
-            // Deleted records stay if no earlier cut has them.
+            // Records that were deleted during this run stay if no earlier cut has them.
             let start = self.draft.previous_end(place).min(*start);
             self.draft.log(place).advance_start(start);
         }
@@ -69,7 +69,9 @@ impl Run {
         let ids = topics
             .map(|(name, topic)| (name.clone(), topic.id.clone()))
             .collect();
-        let groups = self.settled_groups(groups, transaction_wait).await?;
+        let PendingCut {
+            groups, written, ..
+        } = self.settled_groups(groups, transaction_wait).await?;
         let committed = Committed {
             groups,
             starts,
@@ -83,7 +85,7 @@ impl Run {
             }
         }
         self.add_groups(&committed);
-        self.warn_of_lost_markers(&stable);
+        self.warn_of_open_transactions(&stable, &written);
         Ok(())
     }
 
@@ -99,6 +101,12 @@ impl Run {
         let is_first_run = self.draft.previous_topics.is_none() && !self.draft.is_resumed;
         for (place, &start) in &pass.starts {
             let is_compacted = self.draft.manifest.topics[place.0.as_str()].has_policy("compact");
+            let (previous_end, log) = (self.draft.previous_end(place), self.draft.log(place));
+            // An interrupted run has copied records that were deleted since, perhaps on purpose.
+            if log.start.max(previous_end) < start.min(log.end) {
+                log.advance_start(start);
+                self.draft.warn_of_deleted_records(place);
+            }
             let log = self.draft.log(place);
             if start < log.start {
                 self.restart(place, "deleted records are back");
@@ -117,7 +125,7 @@ impl Run {
         &mut self,
         groups: Option<&Filter>,
         wait: Option<Duration>,
-    ) -> Result<Groups, Failure> {
+    ) -> Result<PendingCut, Failure> {
         let mut pending = self.cluster.begin_cut(&self.topics, groups).await?;
         let (began, mut announced) = (Instant::now(), String::new());
         while retry!(self, pending.poll(&mut self.cluster).await)?.is_none() {
@@ -137,8 +145,6 @@ impl Run {
                         "{obstacle}, and the cut cannot leave it open: {error}"
                     ))
                 })?;
-                self.draft
-                    .warn(format!("{obstacle}, so a restore of this cut aborts it"));
                 break;
             }
             if began.elapsed() >= SHORT_WAIT && obstacle != announced {
@@ -148,7 +154,7 @@ impl Run {
             }
             clock::sleep(POLL_INTERVAL).await;
         }
-        Ok(pending.groups)
+        Ok(pending)
     }
 
     /// Waits until each transaction that is already committed has its markers. Open transactions do not delay it.
@@ -288,11 +294,15 @@ impl Run {
     }
 
     /// A transaction below the `stable` offsets from before the cut has its marker in the cut, unless the cluster has lost it.
-    fn warn_of_lost_markers(&mut self, stable: &Offsets) {
+    /// So does one below the `written` offsets, unless it has outlasted the wait.
+    fn warn_of_open_transactions(&mut self, stable: &Offsets, written: &Offsets) {
         let warnings = Vec::from_iter(self.draft.manifest.logs().filter_map(|(place, log)| {
-            let decided = log.start..*stable.get(&place)?;
-            let first = log.open.values().filter(|first| decided.contains(first)).min()?;
-            Some(format!("the transaction at offset {first} of {place} has no marker, so a restore aborts it even if it was committed"))
+            let awaited = log.start..*written.get(&place)?;
+            let first = log.open.values().filter(|first| awaited.contains(first)).min()?;
+            Some(match Some(first) < stable.get(&place) {
+                true => format!("the transaction at offset {first} of {place} has no marker, so a restore aborts it even if it was committed"),
+                false => format!("a transaction stays open in {}, so a restore of this cut aborts it", place.0),
+            })
         }));
         self.draft.manifest.warnings.extend(warnings);
     }

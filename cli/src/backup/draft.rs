@@ -12,8 +12,8 @@ use highwater_core::wire::Str;
 
 use super::archive::{Archive, CHECKPOINTS, CutName, PARALLEL, Step};
 use super::document::Document;
-use super::index;
 use super::manifest::{Extent, Log, Manifest, Unfinished};
+use super::{advise, index};
 use crate::mirror::progress;
 use crate::out::{Failure, warn};
 
@@ -98,25 +98,45 @@ impl Draft {
             checkpoint_len: 0,
             saved: (Instant::now(), 0),
         };
-        if let Some(step) = steps.last() {
-            match draft.resume(step).await {
-                Ok(true) => return Ok(draft),
-                Err(Failure::Said(why)) => {
-                    warn(&format!("cannot resume the unfinished run: {why}"))
-                }
-                _ => {}
-            }
+        if let Some(step) = steps.last()
+            && let Err(Failure::Said(why)) = draft.resume(step).await
+        {
+            warn(&format!("cannot resume the unfinished run: {why}"));
         }
-        if let Some(mut base) = base.filter(|_| !is_full) {
-            index::load(&draft.archive, &mut base, None).await?;
-            draft.archive.check_present(&base).await?;
-            (draft.manifest.topics, draft.manifest.time_ms) = (base.topics, base.time_ms);
+        if let Some(base) = base {
+            draft.inherit(base).await?;
         }
         Ok(draft)
     }
 
-    /// Returns false if the checkpoint belongs to another kind of run.
-    async fn resume(&mut self, step: &Step) -> Result<bool, Failure> {
+    /// Adds the previous cut's topics, except those of the checkpoint, whose run may have selected fewer.
+    async fn inherit(&mut self, mut base: Manifest) -> Result<(), Failure> {
+        base.topics
+            .retain(|name, _| !self.manifest.topics.contains_key(name));
+        if base.topics.is_empty()
+            || self
+                .manifest
+                .unfinished
+                .as_ref()
+                .is_some_and(|run| run.is_full)
+        {
+            return Ok(());
+        }
+        let loaded = index::load(&self.archive, &mut base, None).await;
+        loaded.map_err(|failure| {
+            advise(
+                failure,
+                "if it stays unreadable, run `highwater backup create --full`",
+            )
+        })?;
+        self.archive.check_present(&base).await?;
+        self.manifest.topics.extend(base.topics);
+        self.manifest.time_ms = base.time_ms;
+        Ok(())
+    }
+
+    /// Does nothing if the checkpoint belongs to another kind of run.
+    async fn resume(&mut self, step: &Step) -> Result<(), Failure> {
         let mut saved: Manifest = self.archive.document(&step.key).await?;
         let runs = saved
             .unfinished
@@ -127,13 +147,13 @@ impl Draft {
                 saved.after == own.after && (saved.is_full || !own.is_full)
             })
         {
-            return Ok(false);
+            return Ok(());
         }
         index::load(&self.archive, &mut saved, None).await?;
         self.archive.check_present(&saved).await?;
         progress(&format!("resuming cut {}", self.name.number));
         (self.manifest, self.is_resumed) = (saved, true);
-        Ok(true)
+        Ok(())
     }
 
     pub(super) fn log(&mut self, place: &Place) -> &mut Log {
@@ -153,6 +173,13 @@ impl Draft {
 
     pub(super) fn warn(&mut self, text: String) {
         self.manifest.warnings.insert(text);
+    }
+
+    pub(super) fn warn_of_deleted_records(&mut self, place: &Place) {
+        self.warn(format!(
+            "some records of {} were deleted before they were copied",
+            place.0
+        ));
     }
 
     /// Adds batches that end at offset `end` to a partition.

@@ -13,7 +13,7 @@ use super::archive::{Archive, Location};
 use super::manifest::{Log, Manifest};
 use super::meter::Meter;
 use super::replay::replay;
-use super::{connect, index};
+use super::{advise, connect, index};
 use crate::configs::pair;
 use crate::mirror::selection::Selection;
 use crate::mirror::{Replication, access};
@@ -96,14 +96,12 @@ pub(crate) async fn restore(command: Restore) -> Result<(), Failure> {
         access::write_acls(&mut cluster.client, acls).await?;
     }
     let logs = BTreeMap::from_iter(manifest.logs());
-    replay(cluster, &archive, &logs)
-        .await
-        .map_err(|failure| match failure {
-            Failure::Said(why) => Failure::Said(format!(
-                "{why}; the topics stay read-only, and the same command continues the restore"
-            )),
-            other => other,
-        })?;
+    replay(cluster, &archive, &logs).await.map_err(|failure| {
+        advise(
+            failure,
+            "the topics stay read-only, and the same command continues the restore",
+        )
+    })?;
     mirror_retry!(timeout, {
         cluster.refresh().await?;
         cluster

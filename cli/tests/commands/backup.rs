@@ -280,6 +280,27 @@ fn a_killed_or_failed_run_is_resumed() {
 }
 
 #[test]
+fn a_resumed_run_follows_a_wider_selection_and_a_deletion() {
+    let node = Node::start("backup-resumed-later");
+    node.pipe("produce other", "a\n");
+    node.ok("backup create b");
+    let _producer = open_transaction(&node);
+    node.pipe("produce t", "private\nkept\n");
+    node.fails(
+        "backup create b --exclude-topics other --transaction-wait 1ms",
+        "",
+        "the next run resumes",
+    );
+    node.ok("topics delete-records t --before 1");
+    let cut = node.json("backup create b --exclude-topics sink");
+    assert_eq!(cut["added_bytes"], 0);
+    assert!(cut["warnings"].to_string().contains("of t were deleted"));
+    node.ok("restore b --prefix r.");
+    assert_eq!(node.ok("consume r.t"), "kept\n");
+    assert_eq!(node.ok("consume r.other"), "a\n");
+}
+
+#[test]
 fn records_that_no_cut_has_are_warned_of() {
     let node = Node::start("backup-missed");
     let write_and_delete = |topic: &str, before: u8| {
