@@ -278,6 +278,14 @@ pub(crate) fn last_load(partition: &str) -> Option<Duration> {
     OBSERVED.with_borrow(|observed| observed.loads.get(partition).copied())
 }
 
+/// Returns true if a transaction coordinator has begun to load since `time`.
+pub(crate) fn has_loaded_transactions_since(time: Duration) -> bool {
+    OBSERVED.with_borrow(|observed| {
+        (observed.loads.iter())
+            .any(|(partition, at)| partition.starts_with("__transaction_state-") && *at >= time)
+    })
+}
+
 /// Records that a feature has had its effect.
 pub(crate) fn effect(feature: Feature) {
     OBSERVED.with_borrow_mut(|observed| observed.effects.set(feature, true));

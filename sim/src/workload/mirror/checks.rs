@@ -282,7 +282,7 @@ impl Checker {
         self.world.got_on();
     }
 
-    /// Checks that the way back has stopped at a marker, which the source's coordinator can repeat only under faults.
+    /// Checks that the way back has stopped at a marker, which the source's coordinator can repeat only under faults, or when it moves.
     pub(super) async fn check_shift(&mut self, error: &str, may_shift: bool) {
         let named = error.split_once("-0 first differs at offset ");
         let named = named.and_then(|(topic, rest)| {

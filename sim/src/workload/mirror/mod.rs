@@ -202,12 +202,12 @@ impl Move {
                 .filter(|_| is_planned && draw::percent(60))
                 .map(|machine| machine.spawn(run_back(self.options.clone()))),
         );
-        let may_shift = !self.finish.is_told();
+        let calm_since = self.finish.is_told().then(clock::mono);
         self.application.run(COPY, draw::pick(&[2, 6])).await;
         self.application.drain(COPY).await;
         self.copiers.iter().for_each(JoinHandle::abort);
         self.checker.check_results(COPY, is_planned).await;
-        if is_planned && self.move_back(&back, may_shift).await {
+        if is_planned && self.move_back(&back, calm_since).await {
             self.checker.check_equal("mirror-back").await;
             self.application.run(SOURCE, 2).await;
             self.application.drain(SOURCE).await;
@@ -232,7 +232,7 @@ impl Move {
     }
 
     /// Returns false if a repeated marker has stopped the copy.
-    async fn move_back(&mut self, others: &[JoinHandle<()>], may_shift: bool) -> bool {
+    async fn move_back(&mut self, others: &[JoinHandle<()>], calm_since: Option<Duration>) -> bool {
         loop {
             let mut way = persist!(WayBack::new(&self.options).await?);
             let result = Box::pin(way.finish(draw::ms(1..1_500))).await;
@@ -241,6 +241,8 @@ impl Move {
             match result {
                 Ok(left) if left.is_empty() && way.topics().len() == TOPICS.len() => return true,
                 Err(error) if error.kind == Kind::Diverged => {
+                    // The return to preferred leaders moves a coordinator even after the last fault.
+                    let may_shift = calm_since.is_none_or(events::has_loaded_transactions_since);
                     self.checker
                         .check_shift(&error.to_string(), may_shift)
                         .await;
