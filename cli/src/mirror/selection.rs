@@ -57,19 +57,19 @@ impl Selection {
         (!self.no_groups).then(|| filter(&self.groups, &self.exclude_groups))
     }
 
-    fn unmatched_patterns(&self, names: &[&str]) -> Vec<&str> {
-        let patterns = self.topics.topics.iter();
-        patterns
-            .filter(|pattern| !names.iter().any(|name| pattern.is_match(name)))
-            .map(as_typed)
-            .collect()
-    }
-
-    /// Returns a warning for each `--topics` that matches none of these names.
+    /// Returns a warning for each `--topics`, and each name in a list such as `a|b`, that matches none of these names.
     pub(crate) fn unmatched(&self, names: &[&str]) -> Vec<String> {
-        let patterns = self.unmatched_patterns(names).into_iter();
-        patterns
-            .map(|pattern| format!("--topics {pattern} matches no topic"))
+        let patterns =
+            self.topics
+                .topics
+                .iter()
+                .flat_map(|pattern| match plain_names(as_typed(pattern)) {
+                    Some(_) => as_typed(pattern).split('|').flat_map(whole_name).collect(),
+                    None => vec![pattern.clone()],
+                });
+        let unmatched = patterns.filter(|pattern| !names.iter().any(|name| pattern.is_match(name)));
+        unmatched
+            .map(|pattern| format!("--topics {} matches no topic", as_typed(&pattern)))
             .collect()
     }
 

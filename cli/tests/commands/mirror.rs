@@ -333,3 +333,68 @@ fn a_topic_in_the_way_and_a_lower_limit_are_named() {
         );
     }
 }
+
+#[test]
+fn a_rewound_group_forgets_its_trial_and_is_copied_again_after_it_moves_back() {
+    let (old, new) = (Node::start("trial-old"), Node::start("trial-new"));
+    let link = format!("--source {}", old.address);
+    let move_group = format!("mirror move-group g {link} {QUIET}");
+    old.pipe("produce t", "a\n");
+    old.ok("consume t -g g -n 1");
+    old.ok("topics add-partitions t 1");
+    old.pipe("produce t -p 1", "b\n");
+    copy(&new, &link, "a");
+    copy(&new, &link, "b");
+    new.ok("groups reset g --topic t --to end");
+    new.fails(&move_group, "", "at offset 1 of t-1");
+    new.ok(&format!("{move_group} --rewind"));
+    assert_eq!(new.ok("consume t -g g -n 1"), "b\n");
+    new.ok(&format!("{move_group} --back"));
+    old.pipe("produce t -p 0", "c\n");
+    assert_eq!(old.ok("consume t -g g -n 1"), "c\n");
+    copy(&new, &link, "c");
+    new.ok(&format!("mirror promote {link} {QUIET}"));
+}
+
+#[test]
+fn the_way_back_does_not_undo_the_reset_of_a_group_that_has_stayed() {
+    let (old, new) = (Node::start("stayed-old"), Node::start("stayed-new"));
+    let link = format!("--source {}", old.address);
+    old.pipe("produce t", "a\n");
+    old.ok("consume t -g stayed -n 1");
+    copy(&new, &link, "a");
+    new.ok(&format!("mirror promote {link} {QUIET}"));
+    old.ok("groups reset stayed --topic t --to 0");
+    new.pipe("produce t", "b\n");
+    new.ok("consume t -g went -n 2");
+    let _copier = new.spawn(&format!("mirror back {link}"));
+    // Groups are sent in the order of their names.
+    old.wait_for("groups list", "went");
+    assert_eq!(old.ok("consume t -g stayed -n 1"), "a\n");
+}
+
+#[test]
+fn an_application_that_reads_a_mirror_moves_back_only_with_both_its_group_and_its_output() {
+    let (old, new) = (Node::start("both-old"), Node::start("both-new"));
+    let link = format!("--source {} {QUIET}", old.address);
+    old.ok("topics create out");
+    old.pipe("produce t", "a\nb\nc\n");
+    old.ok("consume t -g g -n 1");
+    copy(&new, &format!("--source {}", old.address), "c");
+    new.ok(&format!("mirror promote {link} --topics out"));
+    new.ok(&format!("mirror move-group g {link}"));
+    new.pipe("produce out", new.ok("consume t -g g -n 1"));
+    let (move_back, finish) = (
+        format!("mirror move-group g {link} --back"),
+        format!("mirror back {link} --finish"),
+    );
+    new.fails(
+        &format!("{move_back} --timeout 2"),
+        "",
+        "may have the group's output",
+    );
+    new.fails(&finish, "", "group g has read on in t-0");
+    new.ok(&move_back);
+    new.ok(&finish);
+    assert_eq!(old.ok("consume t -g g -n 1"), "c\n");
+}

@@ -17,10 +17,14 @@ pub struct Durability {
 }
 
 impl Durability {
-    /// Returns a phrase without a subject if this copy is less durable than its `source`.
+    /// Returns a phrase without a subject if this copy is less durable or less available than its `source`.
     pub fn reduction_from(self, source: Self) -> Option<String> {
-        (self.replicas < source.replicas || self.min_isr < source.min_isr)
-            .then(|| format!("{self}, down from {source} in the source"))
+        if self.replicas < source.replicas || self.min_isr < source.min_isr {
+            return Some(format!("{self}, down from {source} in the source"));
+        }
+        (self.min_isr >= self.replicas && source.min_isr < source.replicas).then(|| {
+            format!("{self}, so unlike its source it rejects acks=all while one broker is down")
+        })
     }
 }
 
@@ -165,6 +169,7 @@ mod tests {
         for (source, default, brokers, (replicas, min_isr), expected, is_reduced) in [
             ((3, 2), (1, 1), 3, (None, None), (3, 2), false),
             ((1, 1), (3, 2), 5, (None, None), (3, 2), false),
+            ((2, 1), (1, 2), 3, (None, None), (2, 2), true),
             ((3, 2), (1, 1), 2, (None, None), (2, 1), true),
             ((5, 3), (3, 2), 3, (None, None), (3, 2), true),
             ((3, 3), (1, 1), 2, (None, None), (2, 2), true),

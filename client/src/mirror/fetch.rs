@@ -12,6 +12,7 @@ use highwater_core::{ErrorCode, Offset};
 use super::cluster::{Cluster, Edge, Named, Offsets, Place, Results, Row, by_topic};
 use super::error::Result;
 use super::pace::Fill;
+use super::source::headers;
 use crate::io::clock;
 
 /// The first version of Fetch that names a topic by its id, and so cannot read a recreated topic (KIP-516).
@@ -40,6 +41,15 @@ fn first_rows(from: &Offsets) -> Vec<(Place, Offset)> {
         .take(PEEK_PARTITIONS)
         .map(|(place, offset)| (place.clone(), *offset))
         .collect()
+}
+
+/// Returns a partition's limit for the next round. Highwater leaves out a larger batch unless it is the first of the response.
+fn peek_size(fetched: &Results<Fetched>) -> i32 {
+    let whole = fetched
+        .values()
+        .flatten()
+        .filter_map(|one| headers(&one.batches).next());
+    whole.fold(PEEK_BYTES, |size, (_, bytes)| size.max(bytes.len() as i32))
 }
 
 /// Returns the final results, and removes them from `from`. An empty partition may not have fitted, unless all are empty.
@@ -196,10 +206,12 @@ impl Cluster {
     /// Returns the timestamps of the batches at these offsets, as far as they can be read in a short time and without a throttle.
     pub(super) async fn first_timestamps(&mut self, mut from: Offsets) -> Vec<(Place, i64)> {
         let (mut times, deadline) = (Vec::new(), clock::mono() + self.client.patience / 2);
+        let mut size = PEEK_BYTES;
         while !from.is_empty() && !self.pace.is_throttled() && clock::mono() < deadline {
             let fetched = self
-                .try_fetch(first_rows(&from), Edge::HighWatermark, PEEK_BYTES)
+                .try_fetch(first_rows(&from), Edge::HighWatermark, size)
                 .await;
+            size = peek_size(&fetched);
             for (place, result) in take_answered(&mut from, fetched) {
                 let header = result.ok().and_then(|one| Header::parse(&one.batches));
                 times.extend(header.map(|header| (place, header.max_timestamp)));
@@ -217,11 +229,12 @@ impl Cluster {
         mut from: Offsets,
         inspect: impl Fn(&Place, &Bytes) -> T,
     ) -> BTreeMap<Place, Result<T>> {
-        let mut results = Results::new();
+        let (mut results, mut size) = (Results::new(), PEEK_BYTES);
         while !from.is_empty() {
             let fetched = self
-                .fetch(first_rows(&from), Edge::HighWatermark, PEEK_BYTES)
+                .fetch(first_rows(&from), Edge::HighWatermark, size)
                 .await;
+            size = peek_size(&fetched);
             for (place, result) in take_answered(&mut from, fetched) {
                 let result = result.map(|one| inspect(&place, &one.batches));
                 results.insert(place, result);

@@ -5,6 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::wire::Str;
+use highwater_core::wire::generated::OffsetDeleteRequest;
+use highwater_core::wire::generated::offset_delete_request::{
+    OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
+};
 
 use super::back::verified::{COPIED, note};
 use super::cluster::{Cluster, Edge, Offsets};
@@ -14,7 +18,7 @@ use super::quiet::only;
 use super::survey::{State, Survey};
 use super::{Filter, Mirror};
 use crate::io::clock;
-use crate::mirror_retry;
+use crate::{Whom, mirror_retry};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Direction {
@@ -82,8 +86,8 @@ fn has_members(group: &Str, cluster: &Cluster) -> Error {
     ))
 }
 
-/// Fails unless the logs reach these offsets, because a consumer beyond a log's end falls back to `auto.offset.reset`.
-async fn check_reached(cluster: &mut Cluster, offsets: &Offsets) -> Result<()> {
+/// Fails unless the logs reach these offsets.
+async fn check_reached(cluster: &mut Cluster, offsets: &Offsets, advice: &str) -> Result<()> {
     cluster.refresh().await?;
     let ends = cluster
         .offsets(
@@ -96,11 +100,70 @@ async fn check_reached(cluster: &mut Cluster, offsets: &Offsets) -> Result<()> {
         .find(|(place, offset)| ends[*place] < **offset)
     {
         Some((place, offset)) => Err(Error::retriable(format!(
-            "the group is at offset {offset} of {place}, which ends at {} in {}: let the copier catch up, and try again",
+            "{place} ends at offset {} in {}, before {offset}: {advice}",
             ends[place], cluster.role
         ))),
         None => Ok(()),
     }
+}
+
+/// Fails if the group is further in the cluster that it moves to, unless `may_rewind`. Then it deletes the offsets in those partitions
+/// of its topics for which it brings none.
+async fn prepare_target(
+    to: &mut Cluster,
+    group: &Str,
+    offsets: &Offsets,
+    may_rewind: bool,
+) -> Result<()> {
+    let topics = BTreeSet::from_iter(offsets.keys().map(|place| &place.0));
+    let mut further = stopped_offsets(to, group).await?;
+    further.retain(|place, (there, _)| {
+        topics.contains(&place.0) && *there > offsets.get(place).copied().unwrap_or(0)
+    });
+    if let Some((place, (there, _))) = further.first_key_value().filter(|_| !may_rewind) {
+        return Err(Error::fatal(format!(
+            "group {group} is further in {}, at offset {there} of {place}, so it may have moved already; --rewind makes it read those records again",
+            to.role
+        )));
+    }
+    further.retain(|place, _| !offsets.contains_key(place));
+    delete_offsets(to, group, &further).await
+}
+
+async fn delete_offsets(cluster: &mut Cluster, group: &Str, offsets: &GroupOffsets) -> Result<()> {
+    let places = Vec::from_iter(offsets.keys());
+    for places in places.chunk_by(|one, next| one.0 == next.0) {
+        let partitions = places.iter().map(|place| OffsetDeleteRequestPartition {
+            partition_index: place.1,
+        });
+        let request = OffsetDeleteRequest {
+            group_id: cluster.prefixed(group),
+            topics: vec![OffsetDeleteRequestTopic {
+                name: cluster.prefixed(&places[0].0),
+                partitions: partitions.collect(),
+            }],
+        };
+        let what = format!(
+            "cannot delete the offsets of group {group} in {}",
+            cluster.role
+        );
+        let deleted = cluster.client.ask(
+            Whom::Coordinator(&request.group_id),
+            &what,
+            &request,
+            |response| {
+                let rows = response.topics.iter().flat_map(|topic| &topic.partitions);
+                (
+                    rows.map(|row| row.error_code)
+                        .find(|code| *code != 0)
+                        .unwrap_or(response.error_code),
+                    None,
+                )
+            },
+        );
+        deleted.await?;
+    }
+    Ok(())
 }
 
 impl Mirror {
@@ -153,26 +216,30 @@ impl Mirror {
                 .iter()
                 .map(|(place, (offset, _))| (place.clone(), *offset)),
         );
+        let outputs = match direction {
+            Direction::ToSource => mirror_retry!(timeout, self.promoted_ends().await)?,
+            // The group cannot write to a mirror before its promotion, which checks that it is complete.
+            Direction::ToDestination => Offsets::new(),
+        };
         let (from, to) = self.sides(direction);
         // A consumer that assigns its own partitions, as Flink does, is no member.
         clock::sleep(quiet_period).await;
-        mirror_retry!(timeout, check_reached(to, &offsets).await)?;
+        mirror_retry!(timeout, {
+            // A consumer beyond a log's end would fall back to `auto.offset.reset`.
+            check_reached(
+                to,
+                &offsets,
+                "the group has read that far, so let the copier catch up",
+            )
+            .await?;
+            check_reached(to, &outputs, "it may have the group's output, so run `highwater mirror back`, or use --exclude-topics").await
+        })?;
         if stopped_offsets(from, group).await? != before {
             return Err(Error::fatal(format!(
                 "group {group} still commits offsets in {role}: stop it, and try again"
             )));
         }
-        for (place, (there, _)) in stopped_offsets(to, group).await? {
-            if let Some(offset) = offsets
-                .get(&place)
-                .filter(|offset| **offset < there && !may_rewind)
-            {
-                return Err(Error::fatal(format!(
-                    "group {group} is at offset {there} of {place} in {}, and only at {offset} in {role}, so it may have moved already; --rewind makes it read those records again",
-                    to.role
-                )));
-            }
-        }
+        prepare_target(to, group, &offsets, may_rewind).await?;
         mirror_retry!(timeout, {
             to.refresh().await?;
             // As the group's own offsets, so that no older cut replaces them.
@@ -189,7 +256,37 @@ impl Mirror {
             }
             note(&mut self.destination, &moved_subject(group), &noted).await
         })?;
+        if direction == Direction::ToSource
+            && let Err(error) = self.return_to_copier(group, moved).await
+        {
+            self.report(format!(
+                "group {group} has moved, but its later offsets may not be copied: {error}"
+            ));
+        }
         Ok(offsets)
+    }
+
+    async fn promoted_ends(&mut self) -> Result<Offsets> {
+        let promoted = self.survey().await?.topics(&State::Promoted);
+        self.destination
+            .offsets(&self.destination.places(&promoted), Edge::Stable)
+            .await
+    }
+
+    /// Turns a group's own offsets in mirrors into copied ones, which the copier may replace.
+    async fn return_to_copier(&mut self, group: &Str, mut offsets: GroupOffsets) -> Result<()> {
+        let survey = mirror_retry!(self.source.retry_timeout(), self.survey().await)?;
+        offsets.retain(|place, _| {
+            survey
+                .0
+                .get(&place.0)
+                .is_some_and(|pair| pair.state == State::Mirroring)
+        });
+        delete_offsets(&mut self.destination, group, &offsets).await?;
+        self.destination
+            .commit_copied(group, &offsets, &|topic| survey.0[topic].epoch)
+            .await
+            .map(drop)
     }
 
     /// Returns the offsets in the selected topics, or an error if one may mean another record in the other cluster.

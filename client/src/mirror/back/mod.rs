@@ -2,6 +2,7 @@
 //!
 //! "Source" and "destination" keep their meanings, so records flow from the destination to the source here.
 
+mod groups;
 mod run;
 mod steps;
 pub(super) mod verified;
@@ -22,8 +23,7 @@ use super::compare::differs;
 use super::configs::TopicConfigs;
 use super::cut::Cut;
 use super::error::{BACKOFF, Error, Result};
-use super::groups::is_active;
-use super::quiet::only;
+use super::groups::Groups;
 use super::survey::State;
 use super::{Mirror, Options};
 use crate::io::clock;
@@ -48,6 +48,8 @@ pub struct WayBack {
     surveyed: Option<Duration>,
     /// The last partition that had records. The next fetch begins after it.
     served: Option<Place>,
+    /// The group offsets that the running copier need not send again.
+    settled: Groups,
 }
 
 impl WayBack {
@@ -67,6 +69,7 @@ impl WayBack {
             sequences: BTreeMap::new(),
             surveyed: None,
             served: None,
+            settled: Groups::new(),
         })
     }
 
@@ -138,7 +141,11 @@ impl WayBack {
         if (now.ends, now.groups) != (last.ends, last.groups) || self.topics() != topics {
             left.push("the destination has changed during the copy".to_owned());
         }
-        let survey = mirror_retry!(timeout, self.mirror.survey().await)?;
+        let survey = mirror_retry!(timeout, {
+            let survey = self.mirror.survey().await?;
+            left.extend(self.groups_left_behind(&survey).await?);
+            Ok(survey)
+        })?;
         for topic in self.mirror.selected_in_destination() {
             if survey
                 .0
@@ -159,7 +166,7 @@ impl WayBack {
         self.sequences.clear();
         self.resume().await?;
         self.follow_starts().await?;
-        self.commit(last).await
+        self.commit(&last.groups).await
     }
 
     /// Forgets where the logs end, because a write may have an unknown outcome.
@@ -442,40 +449,6 @@ impl WayBack {
             (0, response.throttle_time_ms, rows.collect())
         });
         all(results.await).map(drop)
-    }
-
-    /// Advances the source's groups to a cut. Returns a sentence for each group that it leaves at other offsets.
-    async fn commit(&mut self, cut: &Cut) -> Result<Vec<String>> {
-        let (topics, filter) = (only(&self.topics()), self.mirror.group_filter());
-        let (source, mut left) = (&mut self.mirror.source, Vec::new());
-        let listed = source.list_groups(filter.as_ref()).await?;
-        for (group, current) in source
-            .group_offsets(&Vec::from_iter(cut.groups.keys().cloned()), &topics)
-            .await?
-        {
-            let there = |place: &Place| current.get(place).map(|(offset, _)| *offset);
-            let mut offsets = cut.groups[&group].clone();
-            // The group may never have left the source, so its offsets there are not lowered.
-            if let Some((place, _)) = offsets
-                .iter()
-                .find(|(place, (offset, _))| there(place) > Some(*offset))
-            {
-                left.push(format!("group {group} is further in {place} in the source than in the destination, and keeps its offsets; if it still runs in the source, leave it out with --exclude-groups"));
-            }
-            offsets.retain(|place, new| {
-                topics(&place.0) && there(place) <= Some(new.0) && current.get(place) != Some(new)
-            });
-            if offsets.is_empty() {
-                continue;
-            }
-            match listed.get(&group).is_some_and(is_active) {
-                true => left.push(format!(
-                    "group {group} has members in the source, so its offsets are not copied"
-                )),
-                false => self.transactions.commit(source, &group, &offsets).await?,
-            }
-        }
-        Ok(left)
     }
 }
 

@@ -12,7 +12,7 @@ use crate::mirror::error::{BACKOFF, Kind, Result};
 use crate::mirror::progress::{Cause, Problem};
 use crate::mirror::{Mirror, State};
 
-/// A cut for the loop that writes, and where to send the result of [`WayBack::commit`].
+/// A cut for the loop that writes, and where to send the result of [`WayBack::commit_changes`].
 type Job = (Cut, oneshot::Sender<Result<Vec<String>>>);
 
 impl WayBack {
@@ -37,7 +37,7 @@ impl WayBack {
             if let Some((cut, done)) =
                 pending.take_if(|(cut, _)| result.is_ok() && self.has_reached(cut))
             {
-                let left = self.commit(&cut).await;
+                let left = self.commit_changes(cut.groups).await;
                 _ = done.send(left.clone());
                 result = left.and(result);
             }
