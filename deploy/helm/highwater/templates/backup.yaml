@@ -44,12 +44,14 @@ spec:
                 - sh
                 - -ec
                 # An expiry reads the whole latest cut. With the age counted from midnight, only one run a day has anything to expire.
+                # It also follows a failed backup, because the location may be full.
                 - |
-                  highwater backup create "$LOCATION" ${STORE_CONFIG:+--store-config "$STORE_CONFIG"} "$@"
+                  highwater backup create "$LOCATION" ${STORE_CONFIG:+--store-config "$STORE_CONFIG"} "$@" || status=$?
                   {{- with $backup.keepDays }}
                   age=$(({{ int . }} * 86400 + $(date +%s) % 86400))
                   highwater backup expire "$LOCATION" ${STORE_CONFIG:+--store-config "$STORE_CONFIG"} --older-than "${age}s"
                   {{- end }}
+                  exit "${status:-0}"
                 - backup
                 {{- range $backup.extraArgs }}
                 - {{ quote . }}
