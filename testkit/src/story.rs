@@ -256,7 +256,7 @@ impl Story {
                     },
                 )
                 .is_some();
-            self.early.on_delivery(&id);
+            self.early.on_delivery(topic, &id);
             self.redeliveries += u64::from(is_again);
             let again = if is_again { " again" } else { "" };
             self.note(
@@ -312,7 +312,7 @@ impl Story {
             self.note(actor, &id, topic, event.clone(), text);
             match (result, &request.transactional_id) {
                 (Err(_), _) => {}
-                (Ok(_), None) => self.acknowledge(topic, &id),
+                (Ok(_), None) => self.acknowledge(actor, topic, &id),
                 (Ok(_), Some(transaction)) => self
                     .transactions
                     .entry(transaction.clone())
@@ -346,10 +346,12 @@ impl Story {
         false
     }
 
-    fn acknowledge(&mut self, topic: &str, id: &Bytes) {
-        if let Some(sent) = self.sent.get_mut(topic).and_then(|sent| sent.get_mut(id)) {
+    fn acknowledge(&mut self, actor: Actor<'_>, topic: &str, id: &Bytes) {
+        if let Some(sent) = self.sent.get_mut(topic).and_then(|sent| sent.get_mut(id))
+            && !sent.is_acknowledged
+        {
             sent.is_acknowledged = true;
-            self.early.on_acknowledgement(id);
+            self.early.on_first_acknowledgement(actor, topic, id);
         }
     }
 
@@ -377,7 +379,7 @@ impl Story {
                 ),
             );
             if is_commit {
-                self.acknowledge(topic, id);
+                self.acknowledge(actor, topic, id);
             }
         }
         if is_commit {

@@ -52,11 +52,14 @@ impl Run<'_> {
         let (gateway, options) = (self.gateway, self.options);
         let has_reacted =
             || gateway.processed(options) > 0 || !gateway.state().application.sent().is_empty();
-        // A program without any output may be working slowly.
-        if has_reacted() || options.topics().count() == options.reads.len() {
-            return Ok(());
-        }
-        for size in BATCH_SIZES {
+        // A program without any output may be working slowly, and one without a group may never commit.
+        let sizes = match options.topics().count() > options.reads.len() {
+            _ if has_reacted() => &[],
+            true => &BATCH_SIZES[..],
+            false if gateway.state().application.groups().is_empty() => &[],
+            false => &BATCH_SIZES[..3],
+        };
+        for &size in sizes {
             self.feed.set_batch_size(size);
             self.feed.burst();
             let deadline = clock::mono() + BATCH_WAIT;

@@ -9,47 +9,62 @@ use crate::traffic::Request;
 
 #[derive(Default, Debug)]
 pub(crate) struct EarlyCommits {
-    /// The records that were committed without an acknowledged write, and by which instance. A filter never writes them, and a join or a
-    /// retry first receives their ID again.
-    suspects: BTreeMap<Bytes, usize>,
-    /// For each instance, the number of its suspects that were written afterwards.
+    /// The topic from which each ID was last delivered, and the instance that has committed it since. A filter never writes it
+    /// afterwards, and a join or a retry first receives the ID again.
+    deliveries: BTreeMap<Bytes, (String, Option<usize>)>,
+    /// The topics in which a write has followed its commit.
+    late_topics: BTreeSet<String>,
+    /// For each instance, the number of such records.
     pub(crate) counts: BTreeMap<usize, usize>,
     /// The instances that have committed a record whose write was pending or rejected, since their last fault began.
     pub(crate) past_unacknowledged: BTreeSet<usize>,
 }
 
 impl EarlyCommits {
-    pub(super) fn on_delivery(&mut self, id: &Bytes) {
-        self.suspects.remove(id);
+    pub(super) fn on_delivery(&mut self, topic: &str, id: &Bytes) {
+        self.deliveries.insert(id.clone(), (topic.to_owned(), None));
     }
 
-    pub(super) fn on_acknowledgement(&mut self, id: &Bytes) {
-        if let Some(instance) = self.suspects.remove(id) {
-            *self.counts.entry(instance).or_default() += 1;
+    pub(super) fn on_first_acknowledgement(&mut self, actor: Actor<'_>, topic: &str, id: &Bytes) {
+        let committer = self
+            .deliveries
+            .get_mut(id)
+            .and_then(|(_, committer)| committer.take_if(|index| *index == actor.index));
+        if let Some(index) = committer {
+            *self.counts.entry(index).or_default() += 1;
+            self.late_topics.insert(topic.to_owned());
         }
     }
 }
 
 impl Story {
-    /// Returns whether a record from `source` is acknowledged, for each other topic to which it was sent.
-    fn acknowledgements(&self, source: &str, id: &Bytes) -> Vec<bool> {
-        let others = self.sent.iter().filter(|(topic, _)| *topic != source);
-        others
-            .filter_map(|(_, sent)| Some(sent.get(id)?.is_acknowledged))
-            .collect()
-    }
-
     pub(super) fn check_commit(&mut self, actor: Actor<'_>, source: &str, id: &Bytes) {
-        let writes = self.acknowledgements(source, id);
-        if writes.contains(&false) {
+        if self
+            .sent
+            .values()
+            .filter_map(|sent| sent.get(id))
+            .any(|sent| !sent.is_acknowledged)
+        {
             self.early.past_unacknowledged.insert(actor.index);
         }
-        if !writes.contains(&true) {
-            self.early.suspects.insert(id.clone(), actor.index);
+        if let Some((_, committer)) = self
+            .early
+            .deliveries
+            .get_mut(id)
+            .filter(|(topic, _)| topic == source)
+        {
+            *committer = Some(actor.index);
         }
     }
 
-    /// Returns true if a request would commit a record that has not been sent. In a transaction, the write may still follow.
+    fn is_unsent(&self, id: &Bytes) -> bool {
+        self.sent
+            .iter()
+            .any(|(topic, sent)| self.early.late_topics.contains(topic) && !sent.contains_key(id))
+    }
+
+    /// Returns true if a request would commit a record that has not been sent to one of the late topics. In a transaction, the write
+    /// may still follow.
     pub(crate) fn commits_unsent(&self, group: &str, request: &Request) -> bool {
         let mut commits = request
             .commits
@@ -63,7 +78,7 @@ impl Story {
                     .flat_map(|delivered| delivered.range(offsets.clone()).rev());
                 covered
                     .take_while(|(_, record)| !record.is_committed)
-                    .any(|(_, record)| self.acknowledgements(&partition.0, &record.id).is_empty())
+                    .any(|(_, record)| self.is_unsent(&record.id))
             })
     }
 }
@@ -86,6 +101,8 @@ mod tests {
             },
             false,
         );
+        story.early.late_topics.insert("out".to_owned());
+        story.sent.insert("out".to_owned(), BTreeMap::new());
         for (step, topic) in steps.split(", ").filter_map(|step| step.split_once(' ')) {
             let partition = (topic.to_owned(), 0);
             let batch = Batch {
@@ -117,7 +134,15 @@ mod tests {
             ("get in, send out, ack out, commit in", (false, 0)),
             ("get in, commit in, send out, ack out", (true, 1)),
             ("get in, send out, commit in, ack out", (false, 1)),
-            // A filter, a join and a retry topic.
+            (
+                "get in, send audit, ack audit, commit in, send out, ack out",
+                (true, 1),
+            ),
+            // A chain, a filter, a join and a retry topic.
+            (
+                "get in, send link, ack link, get link, commit in, send out, ack out",
+                (true, 0),
+            ),
             ("get in, commit in", (true, 0)),
             (
                 "get in, commit in, get other, send out, ack out, commit other",

@@ -7,8 +7,8 @@ import sys
 
 
 def main() -> None:
-    orders, updates = ([json.loads(line) for line in pathlib.Path(os.environ[name]).read_text().splitlines()]
-                       for name in ("HIGHWATER_INPUT", "HIGHWATER_OUTPUT"))
+    orders, updates = ([json.loads(line) for line in pathlib.Path(os.environ["HIGHWATER_TOPICS"], name).read_text().splitlines()]
+                       for name in ("orders.jsonl", "counts.jsonl"))
     counts = {update["key"]: json.loads(update["value"])["count"] for update in updates}
     for key, expected in collections.Counter(order["key"] for order in orders).items():
         if counts.get(key) != expected:

@@ -73,9 +73,8 @@ impl Run<'_> {
                 lag > Some(0) && !self.has_other_work() && self.is_holding(&ends, idle);
             let has_check = self.options.check.is_some();
             if is_holding
-                && !has_check
                 && pushed_ends.is_none()
-                && !self.judge.proves_completion()
+                && self.judge.missing_count() > 0
                 && !self.feed.is_exhausted()
             {
                 self.push_out(&ends).await?;

@@ -1,6 +1,6 @@
 //! Programs that hold their last offsets back until more input comes: windows, sessions, and batches by size.
 //!
-//! A check says by itself what such a program owes. Without one, further records push the held ones out, and need no output themselves.
+//! A check says by itself what such a program owes. For `--writes`, further records push the held ones out, and need no output themselves.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

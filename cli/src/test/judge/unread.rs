@@ -75,7 +75,9 @@ impl Judge<'_> {
         };
         let topics = state.application.usage().iter().filter(|(topic, usage)| {
             // A retry topic has a consumer, and an audit topic gets records all the time.
-            let is_for_failures = usage.groups.is_empty() && !used_before.contains(*topic);
+            let is_for_failures = usage.groups.is_empty()
+                && !used_before.contains(*topic)
+                && !topic.to_lowercase().contains("retry");
             let is_named_so = ["dead", "dlq", "dlt"]
                 .iter()
                 .any(|word| topic.to_lowercase().contains(word));
