@@ -116,7 +116,8 @@ def compare_distant(rig: Rig, scale: float) -> dict[str, object]:
         rig.callback(watcher.close)
         began, copier = time.monotonic(), rig.copier(cli, f"run --source {proxy.address}")
         eventually("the mirror exists", lambda: "records" in watcher.list_topics(timeout=60).topics, 60, pause=0.1)
-        eventually("the mirror is complete", lambda: all(watcher.get_watermark_offsets(place, 60)[1] == records for place in places), 600, pause=0.1)
+        eventually("the mirror is complete", lambda: all(watcher.get_watermark_offsets(place, 60)[1] == records for place in places),
+                   600, pause=0.1)
         kill(copier)
         return time.monotonic() - began
 

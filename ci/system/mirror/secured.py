@@ -51,8 +51,8 @@ def run(rig: Rig) -> dict[str, object]:
     require("123456" in new.run(f"quotas list {new_admin}"), "the quota was not restored")
 
     denied = new.run(f"mirror check {source} --topics orders --command-config {login(rig, highwater, 'nobody')}", exit_code=1)
-    for right in ("Alter on the cluster", "Create on topic", "Read on topic", "Alter on topic", "AlterConfigs on topic", "Describe on all topics",
-                  "Read on group", "transactions in the destination"):
+    for right in ("Alter on the cluster", "Create on topic", "Read on topic", "Alter on topic", "AlterConfigs on topic",
+                  "Describe on all topics", "Read on group", "transactions in the destination"):
         require(right in denied, f"the check has missed '{right}': {denied}")
 
     rig.copier(new, f"run {link} --interval 1s")
