@@ -18,7 +18,7 @@ use super::Options;
 use super::judge::{ABORT_MARKER, Finding, Problem};
 
 const COMMIT_LATER: &str = "Commit an offset only after every write for its record is acknowledged, also at a shutdown or a rebalance. Automatic commits usually do not wait for that. With several workers, commit only up to the oldest unfinished record.";
-const BE_IDEMPOTENT: &str = "Store the record's ID or offset atomically with its effect, skip a record that is already stored, and commit only after that.";
+const BE_IDEMPOTENT: &str = "Store the record's ID or offset atomically with its effect, skip a record that is already stored, and commit only after that. If the effect is missing and not repeated, the program has committed the record too early.";
 const SKIP_ABORTED: &str = "If your input has no transactions, add --skip-faults aborted-input.";
 
 #[derive(Debug)]

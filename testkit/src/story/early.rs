@@ -9,9 +9,9 @@ use crate::traffic::Request;
 
 #[derive(Default, Debug)]
 pub(crate) struct EarlyCommits {
-    /// The topic from which each ID was last delivered, and the instance that has committed it since. A filter never writes it
+    /// The topics from which each ID was delivered, and the instance that has committed it in the last of them. A filter never writes it
     /// afterwards, and a join or a retry first receives the ID again.
-    deliveries: BTreeMap<Bytes, (String, Option<usize>)>,
+    deliveries: BTreeMap<Bytes, (Vec<String>, Option<usize>)>,
     /// The topics in which a write has followed its commit.
     late_topics: BTreeSet<String>,
     /// For each instance, the number of such records.
@@ -22,7 +22,11 @@ pub(crate) struct EarlyCommits {
 
 impl EarlyCommits {
     pub(super) fn on_delivery(&mut self, topic: &str, id: &Bytes) {
-        self.deliveries.insert(id.clone(), (topic.to_owned(), None));
+        let (topics, committer) = self.deliveries.entry(id.clone()).or_default();
+        *committer = None;
+        if topics.iter().all(|known| known != topic) {
+            topics.push(topic.to_owned());
+        }
     }
 
     pub(super) fn on_first_acknowledgement(&mut self, actor: Actor<'_>, topic: &str, id: &Bytes) {
@@ -51,7 +55,7 @@ impl Story {
             .early
             .deliveries
             .get_mut(id)
-            .filter(|(topic, _)| topic == source)
+            .filter(|(topics, _)| topics.last().is_some_and(|last| last == source))
         {
             *committer = Some(actor.index);
         }
@@ -140,7 +144,7 @@ mod tests {
             ),
             // A chain, a filter, a join and a retry topic.
             (
-                "get in, send link, ack link, get link, commit in, send out, ack out",
+                "get in, send link, ack link, get link, get in, commit in, send out, ack out",
                 (true, 0),
             ),
             ("get in, commit in", (true, 0)),

@@ -201,7 +201,9 @@ format!("{} received {record} and never sent it, and the program then resumed af
             format!(
                 "{actor} committed {record} from {from} without having written it to {to}, and never sent it"
             ),
-            format!("{COMMIT_LATER} {FILTER_HINT}"),
+            format!(
+                "{COMMIT_LATER} A send can also fail inside the client, so never log an error and go on. {FILTER_HINT}"
+            ),
         )
     }
 

@@ -44,6 +44,7 @@ impl Run<'_> {
         let mut pushed_ends = None;
         loop {
             self.supervisor.sleep(TICK).await?;
+            self.report_commit_interval();
             let Some(ends) = pushed_ends.clone().or_else(|| self.feed.ends()) else {
                 continue;
             };
@@ -126,7 +127,9 @@ impl Run<'_> {
                 .and_then(|finding| self.judge.waiting(finding));
             let is_committed =
                 (is_committed || is_as_usual || skipped.is_some()) && waiting.is_none();
-            let state = waiting.unwrap_or_else(|| describe(lag, backlog, is_alive));
+            let state = waiting.unwrap_or_else(|| {
+                describe(lag, seen.earlier_backlog.map_or(0, |_| backlog), is_alive)
+            });
             match finding {
                 _ if seen.check_changes != changes => {}
                 Some(finding) if is_committed && is_second_look && backlog == 0 => {
