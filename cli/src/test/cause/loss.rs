@@ -100,8 +100,7 @@ impl Case<'_> {
         }
         match (stages.last(), commit) {
             (Some(stage), Some(commit)) => Some(self.never_sent(stage, commit)),
-(Some(stage), None) => self.history.steps.values().flatten().all(|step| step.event != Event::Committed).then(|| cause("commit-before-write",
-format!("{} received {record} and never sent it, and the program then resumed after it, from offsets that it stores itself", self.actor(stage)), COMMIT_LATER)),
+            (Some(stage), None) => self.resumed_after(stage),
             (None, _) if self.options.load.is_some() => Some(cause(
                 "accept-before-write",
                 format!("the program accepted {record}, but never sent it"),
@@ -114,6 +113,18 @@ format!("{} received {record} and never sent it, and the program then resumed af
             )),
             (None, _) => Some(self.never_delivered()),
         }
+    }
+
+    /// Explains a loss by a program that commits nothing to Kafka.
+    fn resumed_after(&self, delivery: &Step) -> Option<Cause> {
+        let (actor, record) = (self.actor(delivery), self.record());
+        let text = format!(
+            "{actor} received {record} and never sent it, and the program then resumed after it, from offsets that it stores itself"
+        );
+        let mut steps = self.history.steps.values().flatten();
+        steps
+            .all(|step| step.event != Event::Committed)
+            .then(|| cause("commit-before-write", text, COMMIT_LATER))
     }
 
     fn never_delivered(&self) -> Cause {
