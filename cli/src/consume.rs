@@ -1,14 +1,12 @@
 //! `highwater consume`.
 
 mod batches;
-pub(crate) mod printer;
+mod printer;
 mod range;
 mod reader;
 mod rebalance;
 mod share;
 mod template;
-
-use std::sync::Arc;
 
 use bytes::Bytes;
 use clap::{Args, ValueEnum};
@@ -18,7 +16,7 @@ use highwater_io_real::process;
 use crate::out::Failure;
 use crate::position::{POSITION, Position, position};
 use crate::reach::Reach;
-use crate::schema::{Decoder, Registry, Selected};
+use crate::schema::{DecodeOptions, Filter};
 use crate::text;
 use reader::Reader;
 use template::Template;
@@ -87,15 +85,12 @@ pub(crate) struct Consume {
     /// Print this text for a null key or value. By default a tombstone looks like an empty value.
     #[arg(long, value_name = "TEXT")]
     null_marker: Option<String>,
-    /// Decode Avro, Protobuf and JSON Schema records with this registry. Its login is in --command-config. See docs/schemas.md.
-    #[arg(long, value_name = "URL")]
-    schema_registry: Option<String>,
-    /// Decode keys with this .avsc or .proto file.
-    #[arg(long, value_name = "FILE[#MESSAGE]")]
-    key_schema: Option<String>,
-    /// Decode values with this .avsc or .proto file.
-    #[arg(long, value_name = "FILE[#MESSAGE]")]
-    value_schema: Option<String>,
+    /// Print only records whose JSON meets this condition, such as 'customer.id = 7' or '@key != a'. The operators are = != < <= > >=.
+    /// Can be repeated.
+    #[arg(long = "where", visible_alias = "filter", value_name = "CONDITION", value_parser = Filter::parse, conflicts_with_all = ["group", "share"])]
+    filters: Vec<Filter>,
+    #[command(flatten)]
+    schemas: DecodeOptions,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
@@ -110,18 +105,6 @@ enum IsolationLevel {
 }
 
 impl Consume {
-    fn decoder(&self) -> Result<Decoder, String> {
-        let read = |file: Option<&str>| {
-            file.map(|file| Selected::from_file(file).map(Arc::new))
-                .transpose()
-        };
-        Ok(Decoder {
-            registry: Registry::from_option(self.schema_registry.as_deref(), &self.reach)?,
-            key: read(self.key_schema.as_deref())?,
-            value: read(self.value_schema.as_deref())?,
-        })
-    }
-
     fn isolation(&self) -> Isolation {
         match self.isolation_level {
             IsolationLevel::ReadCommitted => Isolation::ReadCommitted,
@@ -154,6 +137,7 @@ pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
     };
     let work = async {
         let read = reader.run().await;
+        reader.printer.warn_of_unseen_fields();
         if matches!(read, Err(Failure::Closed)) {
             reader.forget_positions();
         }

@@ -9,9 +9,10 @@ use crate::ops::queues::delete::Deletion;
 use crate::ops::queues::{check_queue, create, dead_letters, is_queue, peek, purge};
 use crate::ops::redrive::{MAX_BATCH_BYTES, Redrive};
 use crate::ops::{groups, share};
-use crate::out::{Failure, Out};
+use crate::out::{Failure, Out, escape_json, warn};
 use crate::reach::Reach;
 use crate::record_json;
+use crate::schema::{DecodeOptions, Decoder};
 
 #[derive(Args, Debug)]
 pub(crate) struct Queues {
@@ -39,6 +40,8 @@ enum Command {
         /// How many jobs to show.
         #[arg(long, short = 'n', value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=500))]
         count: u16,
+        #[command(flatten)]
+        schemas: DecodeOptions,
     },
     /// Delete a queue's jobs. Workers finish the jobs that they hold, and dead letters stay.
     Purge(purge::Purge),
@@ -63,7 +66,17 @@ pub(crate) async fn queues(command: Queues) -> Result<(), Failure> {
             check_queue(client, &queue).await?;
             describe::show(client, out, &queue).await?;
         }
-        Command::Peek { queue, count } => peek(client, out, &queue, count.into()).await?,
+        Command::Peek {
+            queue,
+            count,
+            schemas,
+        } => {
+            let decoder = schemas
+                .decoder(&command.reach)
+                .map_err(Failure::Said)?
+                .for_topic(&queue);
+            peek(client, out, &queue, count.into(), &decoder).await?;
+        }
         Command::Delete { queue, dry_run } => delete(client, out, &queue, dry_run).await?,
         Command::Purge(options) => purge(client, out, &options).await?,
         Command::Redrive(options) => {
@@ -134,24 +147,50 @@ async fn peek(
     out: &mut Out,
     queue: &str,
     count: usize,
+    decoder: &Decoder,
 ) -> Result<(), Failure> {
-    let row = |job: peek::Job| {
-        let mut row = Value::from(record_json::document(&job.record));
-        row["partition"] = job.partition.into();
-        row["state"] = job.state.into();
-        row["delivery_count"] = job.deliveries.into();
+    let keep = |job: peek::Job| peek::Job {
+        record: peek::detach(&job.record),
+        ..job
+    };
+    let (jobs, is_complete) = peek::peek(client, queue, count, MAX_BATCH_BYTES, keep).await?;
+    let (mut rows, mut objects) = (Vec::new(), Vec::new());
+    for job in jobs {
+        let parts = decoder
+            .load_and_decode(&job.record)
+            .await
+            .map_err(Failure::Said)?;
+        let mut row = record_json::document(&job.record);
+        row.insert("partition".to_owned(), job.partition.into());
+        row.insert("state".to_owned(), job.state.into());
+        row.insert("delivery_count".to_owned(), job.deliveries.into());
+        if out.is_json() {
+            objects.push(parts.append_to(row));
+            continue;
+        }
         // The table has no columns for binary data, which would look like null.
         for field in ["key", "value"] {
-            if !out.is_json()
-                && let Some(encoded) = row[format!("{field}_base64")].as_str()
-            {
-                row[field] = format!("base64:{encoded}").into();
+            if let Some(Value::String(encoded)) = row.get(&format!("{field}_base64")) {
+                row.insert(field.to_owned(), format!("base64:{encoded}").into());
             }
         }
-        row
-    };
-    let (rows, is_complete) = peek::peek(client, queue, count, MAX_BATCH_BYTES, row).await?;
-    if rows.is_empty() && is_complete && !out.is_json() {
+        for (part, result) in parts.0 {
+            match result {
+                Ok(decoded) => _ = row.insert(part.name().to_owned(), decoded.json.into()),
+                Err(why) => warn(&format!(
+                    "{queue}-{}, offset {}: cannot decode the {}: {why}",
+                    job.partition,
+                    job.record.offset,
+                    part.name()
+                )),
+            }
+        }
+        rows.push(row.into());
+    }
+    if out.is_json() {
+        return out.line(&*escape_json(&format!("[{}]", objects.join(","))));
+    }
+    if rows.is_empty() && is_complete {
         return out.line("no unfinished jobs");
     }
     out.rows(

@@ -61,9 +61,15 @@ pub(crate) fn parse(json: Value, timestamp: i64) -> Result<(Record, Option<i32>)
         return Err(r#"expected a JSON object such as {"key":"k","value":"v"}"#.to_owned());
     };
     // `consume` derives these from the bytes, and a copy keeps the bytes.
-    for derived in ["key_decoded", "key_error", "value_decoded", "value_error"] {
-        object.remove(derived);
-    }
+    let derived = [
+        "decoded",
+        "error",
+        "format",
+        "type",
+        "schema_id",
+        "schema_guid",
+    ];
+    object.retain(|name, _| !matches!(name.split_once('_'), Some(("key" | "value", rest)) if derived.contains(&rest)));
     check_fields(&object, &FIELDS)?;
     let timestamp = match &object.remove("timestamp").unwrap_or_default() {
         Value::Null => timestamp,

@@ -24,6 +24,7 @@ use crate::ops::reset::{self, Effect, Movement, Reset, Target};
 use crate::ops::topics::{self, NewTopic};
 use crate::ops::{groups, lag, queues};
 use crate::out::{cell, collect_warnings, warn};
+use crate::schema::Part;
 use crate::{record_json, text, time};
 
 /// A longer redrive stops and saves its progress, before the browser's connection is closed.
@@ -166,15 +167,38 @@ pub(super) async fn change_config(Call { client, params, .. }: Call<'_>) -> Outc
 }
 
 /// Takes a record in the form of `produce --input json`.
-pub(super) async fn produce(Call { client, params, .. }: Call<'_>) -> Outcome {
+pub(super) async fn produce(
+    Call {
+        state,
+        client,
+        params,
+        ..
+    }: Call<'_>,
+) -> Outcome {
     let topic = params.required("topic")?;
     let record = serde_json::from_str(params.required("record")?)
         .map_err(|error| format!("the record is not JSON: {error}"));
-    let (record, named) = record
+    let (mut record, named) = record
         .and_then(|json| record_json::parse(json, time::now()))
         .map_err(ApiError::invalid)?;
     let chosen = params.parsed("partition")?.or(named);
     let mut partitions = client.partitions(topic, chosen.as_slice()).await?;
+    for part in Part::BOTH {
+        if let Some(subject) = params.get(&format!("{}_subject", part.name())) {
+            let encoder = state
+                .connector
+                .schemas
+                .encoder(topic, part, subject)
+                .await
+                .map_err(ApiError::invalid)?;
+            encoder.encode(&mut record).map_err(ApiError::invalid)?;
+            if part == Part::Key && record.value.is_none() && encoder.version > Some(1) {
+                warn(
+                    "this tombstone deletes no key that has an older version of the subject; `highwater produce --key-version` can",
+                );
+            }
+        }
+    }
     if chosen.is_none() && record.key.is_none() {
         let all = client.topic(topic, false).await?.partitions;
         let online = all.iter().filter(|one| !topics::is_offline(one));

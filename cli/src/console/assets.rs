@@ -32,6 +32,7 @@ const ASSETS: &[(&str, &str, &str)] = assets![
     "format.js": SCRIPT,
     "groups.js": SCRIPT,
     "icon.svg": "image/svg+xml",
+    "json.js": SCRIPT,
     "overview.js": SCRIPT,
     "records.js": SCRIPT,
     "style.css": "text/css; charset=utf-8",

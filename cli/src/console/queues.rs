@@ -10,12 +10,15 @@ use super::actions::{check_unchanged, done, preview};
 use super::api::{ApiError, Outcome, PAGE_ROWS, Params};
 use super::records::{LISTED_BYTES, render};
 use super::routes::Call;
-use super::scan::MAX_BATCH_BYTES;
+use super::scan::{MAX_BATCH_BYTES, size};
 use crate::ops::queues::create::{self, Create};
 use crate::ops::queues::delete::Deletion;
-use crate::ops::queues::peek::{Job, peek};
+use crate::ops::queues::peek::{Job, detach, peek};
 use crate::ops::queues::purge::{self, Purge};
 use crate::out::warn;
+
+/// A larger job is shown undecoded, because a whole page of jobs is in memory until their schemas are loaded.
+const MAX_DECODED_JOB_BYTES: u64 = 1 << 20;
 
 pub(super) async fn jobs(
     Call {
@@ -27,20 +30,28 @@ pub(super) async fn jobs(
 ) -> Outcome {
     let permit = state.scans.try_acquire();
     let _permit = permit.map_err(|_| ApiError::busy("searches in progress"))?;
-    let row = |job: Job| {
+    let name = params.required("name")?;
+    let decoding = state.connector.schemas.decoding(name);
+    let keep = |job: Job| {
         let mut row = render(job.partition, &job.record, LISTED_BYTES);
         row["state"] = job.state.into();
         row["delivery_count"] = job.deliveries.into();
-        row
+        (
+            row,
+            (size(&job.record) <= MAX_DECODED_JOB_BYTES).then(|| detach(&job.record)),
+        )
     };
-    let (rows, is_complete) = peek(
-        client,
-        params.required("name")?,
-        PAGE_ROWS,
-        MAX_BATCH_BYTES,
-        row,
-    )
-    .await?;
+    let (jobs, is_complete) = peek(client, name, PAGE_ROWS, MAX_BATCH_BYTES, keep).await?;
+    let mut rows = Vec::new();
+    for (row, record) in jobs {
+        rows.push(match record {
+            Some(record) => {
+                decoding.load_for(&record).await;
+                decoding.annotate(row, &record, LISTED_BYTES)
+            }
+            None => row,
+        });
+    }
     Ok(json!({"rows": rows, "is_complete": is_complete}))
 }
 

@@ -16,6 +16,7 @@ use super::schemas::Decoding;
 use crate::ops::topics;
 use crate::out::warn;
 use crate::position::{Position, resolve};
+use crate::schema::Filter;
 use crate::{record_json, units};
 
 const DEFAULT_BUDGET: u64 = 16 << 20;
@@ -86,6 +87,14 @@ fn budget(params: &Params) -> Result<u64, ApiError> {
     })
 }
 
+fn filter(params: &Params) -> Result<Option<Filter>, ApiError> {
+    params
+        .get("where")
+        .map(Filter::parse)
+        .transpose()
+        .map_err(ApiError::invalid)
+}
+
 /// Returns the log start and the last stable offset of each chosen partition whose leader responds, and how many offsets open
 /// transactions hide.
 async fn readable(
@@ -140,10 +149,12 @@ pub(super) async fn read(
         budget(params)?,
         params.get("search").map(str::to_lowercase),
     );
+    let filter = filter(params)?;
     let from = params.get("from").map(position).transpose()?;
     let cursor = params.get("cursor").map(cursor).transpose()?;
-    let keeps_newest =
-        needle.is_none() && from == cursor.as_ref().map(|_| Position::When(When::End));
+    let keeps_newest = needle.is_none()
+        && filter.is_none()
+        && from == cursor.as_ref().map(|_| Position::When(When::End));
     let permit = state.scans.try_acquire();
     let _permit = permit.map_err(|_| ApiError::busy("searches in progress"))?;
     let (logs, hidden) = readable(client, params).await?;
@@ -173,7 +184,8 @@ pub(super) async fn read(
     });
     let decoding = state.connector.schemas.decoding(topic);
     let mut scan = list_scan(ranges.collect(), budget, &decoding);
-    (scan.keeps_newest, scan.needle) = (keeps_newest, needle.as_deref());
+    (scan.keeps_newest, scan.needle, scan.filter) =
+        (keeps_newest, needle.as_deref(), filter.as_ref());
     let stopped = scan.run(client, topic).await?;
     // A partition without a leader keeps its place in the cursor.
     cursor.extend(
@@ -198,7 +210,7 @@ pub(super) async fn read_older(
     }: Call<'_>,
 ) -> Outcome {
     let (topic, budget) = (params.required("topic")?, budget(params)?);
-    let needle = params.get("search").map(str::to_lowercase);
+    let (needle, filter) = (params.get("search").map(str::to_lowercase), filter(params)?);
     let mut cursor = params
         .get("cursor")
         .map(cursor)
@@ -214,7 +226,7 @@ pub(super) async fn read_older(
     }
     let decoding = state.connector.schemas.decoding(topic);
     let mut scan = list_scan(ranges, budget, &decoding);
-    scan.needle = needle.as_deref();
+    (scan.needle, scan.filter) = (needle.as_deref(), filter.as_ref());
     let stopped = scan.run_backwards(client, topic).await?;
     cursor.extend(
         scan.ranges
@@ -246,6 +258,12 @@ fn page(
     hidden: i64,
     stopped: Option<&str>,
 ) -> Value {
+    if let Some(filter) = scan
+        .filter
+        .filter(|_| scan.records > 0 && !scan.has_seen_field)
+    {
+        warn(&filter.never_seen());
+    }
     let cursor = cursor
         .iter()
         .map(|(partition, offset)| format!("{partition}:{offset}"));

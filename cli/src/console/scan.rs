@@ -2,6 +2,7 @@
 
 mod backwards;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -14,6 +15,7 @@ use super::api::PAGE_ROWS;
 use super::schemas::Decoding;
 use super::search;
 use crate::out::warn;
+use crate::schema::Filter;
 
 /// A batch that decompresses to more is unreadable.
 pub(super) const MAX_BATCH_BYTES: usize = 64 << 20;
@@ -43,6 +45,10 @@ pub(super) struct Scan<'a, T> {
     pub(super) keeps_newest: bool,
     /// Only records with this text in their key, value or headers match. It is in lower case.
     pub(super) needle: Option<&'a str>,
+    /// Only records that meet this condition match.
+    pub(super) filter: Option<&'a Filter>,
+    /// Whether any record had the filter's field.
+    pub(super) has_seen_field: bool,
     pub(super) decoding: Option<&'a Decoding>,
     render: Render<'a, T>,
     highest: BTreeMap<i32, i64>,
@@ -61,6 +67,13 @@ fn parts(record: &Record) -> impl Iterator<Item = &[u8]> {
         .flatten()
 }
 
+/// Returns about the bytes that a record takes uncompressed. Empty records and headers take bytes too.
+pub(super) fn size(record: &Record) -> u64 {
+    MIN_RECORD_BYTES
+        + 2 * record.headers.len() as u64
+        + parts(record).map(|part| part.len() as u64).sum::<u64>()
+}
+
 impl<'a, T> Scan<'a, T> {
     pub(super) fn new(
         ranges: BTreeMap<i32, Range<Offset>>,
@@ -75,6 +88,8 @@ impl<'a, T> Scan<'a, T> {
             budget,
             keeps_newest: false,
             needle: None,
+            filter: None,
+            has_seen_field: false,
             decoding: None,
             render: Box::new(render),
             highest: BTreeMap::new(),
@@ -89,7 +104,7 @@ impl<'a, T> Scan<'a, T> {
         topic: &str,
     ) -> Result<Option<&'static str>, Error> {
         let (deadline, mut stopped) = (clock::mono() + MAX_TIME, None);
-        let fetch_bytes = if self.needle.is_some() {
+        let fetch_bytes = if self.is_search() {
             SEARCH_FETCH_BYTES
         } else {
             BROWSE_FETCH_BYTES
@@ -170,15 +185,32 @@ impl<'a, T> Scan<'a, T> {
     /// Counts a record against the budget, and returns true if it matches.
     fn examine(&mut self, record: &Record) -> bool {
         self.records += 1;
-        // Empty records and headers take bytes too.
-        self.bytes += MIN_RECORD_BYTES + 2 * record.headers.len() as u64;
-        self.bytes += parts(record).map(|part| part.len() as u64).sum::<u64>();
-        let Some(needle) = self.needle else {
+        self.bytes += size(record);
+        if !self.is_search() {
             return true;
-        };
-        let mut texts = self.decoding.into_iter().flat_map(|one| one.texts(record));
-        parts(record).any(|part| search::contains(part, needle))
-            || texts.any(|text| search::contains(text.as_bytes(), needle))
+        }
+        let decoded = LazyCell::new(|| {
+            self.decoding
+                .map(|one| one.for_search(record))
+                .unwrap_or_default()
+        });
+        if let Some(filter) = self.filter {
+            let matches = filter.matches(record, &decoded);
+            self.has_seen_field |= matches.is_some();
+            if matches != Some(true) {
+                return false;
+            }
+        }
+        self.needle.is_none_or(|needle| {
+            parts(record).any(|part| search::contains(part, needle))
+                || decoded
+                    .decoded()
+                    .any(|(_, json)| search::contains(json.as_bytes(), needle))
+        })
+    }
+
+    fn is_search(&self) -> bool {
+        self.needle.is_some() || self.filter.is_some()
     }
 
     /// Returns false if the record belongs to a later page, as do all after it in its partition.

@@ -1,4 +1,4 @@
-//! Decodes the records that the console shows and searches.
+//! The schemas of the records that the console shows, searches and produces.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,18 +6,22 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use highwater_client::{Fetched, Record};
 use highwater_core::Offset;
-use highwater_io_real::clock;
-use serde_json::Value;
+use highwater_io_real::{clock, task};
+use serde_json::{Value, json};
 
+use super::api::Outcome;
+use super::routes::Call;
 use super::scan::{MAX_BATCH_BYTES, MAX_TIME};
 use crate::configs::pair;
 use crate::ops::configs::Pair;
 use crate::out::warn;
 use crate::reach::Reach;
-use crate::schema::{Decoded, Decoder, Part, Registry, SchemaId, Selected};
+use crate::schema::{
+    Decoder, Encoder, KeyFormat, Lookup, Part, Parts, Registry, SearchPath, Selected,
+};
 
 /// Binary data can look like a different schema id in every record.
 const MAX_IDS_PER_FETCH: usize = 200;
@@ -33,6 +37,19 @@ pub(super) struct SchemaOptions {
     /// Decode a topic's values with this .avsc or .proto file. Can be repeated.
     #[arg(long, value_name = "TOPIC=FILE[#MESSAGE]", value_parser = pair)]
     value_schema: Vec<Pair>,
+    #[command(flatten)]
+    search_path: SearchPath,
+    /// Which of a topic's keys to decode with the registry: auto, schema or raw, as for `consume`. Can be repeated.
+    #[arg(long, value_name = "TOPIC=FORMAT", value_parser = key_format)]
+    key_format: Vec<(String, KeyFormat)>,
+}
+
+fn key_format(text: &str) -> Result<(String, KeyFormat), String> {
+    let (topic, format) = pair(text)?;
+    Ok((
+        topic,
+        KeyFormat::from_str(&format, true).map_err(|_| "the format must be auto, schema or raw")?,
+    ))
 }
 
 type Files = BTreeMap<String, Arc<Selected>>;
@@ -42,6 +59,7 @@ pub(super) struct Schemas {
     pub(super) registry: Option<Arc<Registry>>,
     keys: Files,
     values: Files,
+    key_formats: BTreeMap<String, KeyFormat>,
 }
 
 impl Schemas {
@@ -49,35 +67,94 @@ impl Schemas {
         Ok(Self {
             registry: Registry::from_option(options.schema_registry.as_deref(), reach)?
                 .map(Registry::without_retries),
-            keys: read_files(&options.key_schema)?,
-            values: read_files(&options.value_schema)?,
+            keys: read_files(&options.key_schema, &options.search_path)?,
+            values: read_files(&options.value_schema, &options.search_path)?,
+            key_formats: options.key_format.iter().cloned().collect(),
         })
+    }
+
+    fn decoder(&self, topic: &str) -> Decoder {
+        let decoder = Decoder {
+            registry: self.registry.clone(),
+            key: self.keys.get(topic).cloned(),
+            value: self.values.get(topic).cloned(),
+            key_format: self.key_formats.get(topic).copied().unwrap_or_default(),
+            ..Decoder::default()
+        };
+        decoder.for_topic(topic)
     }
 
     pub(super) fn decoding(&self, topic: &str) -> Decoding {
         Decoding {
-            decoder: Decoder {
-                registry: self.registry.clone(),
-                key: self.keys.get(topic).cloned(),
-                value: self.values.get(topic).cloned(),
-            },
+            decoder: self.decoder(topic),
             spent: Cell::default(),
             is_registry_down: Cell::default(),
         }
     }
+
+    /// `subject` is `SUBJECT` or `SUBJECT#MESSAGE`. The topic's schema file takes precedence, as it does for decoding.
+    pub(super) async fn encoder(
+        &self,
+        topic: &str,
+        part: Part,
+        subject: &str,
+    ) -> Result<Encoder, String> {
+        let encoder = match (self.decoder(topic).file(part), self.registry.clone()) {
+            (Some(file), _) => Encoder::from_file(part, Arc::clone(file))?,
+            (None, Some(registry)) => {
+                let subject = subject.trim().to_owned();
+                task::compute(move || Encoder::from_subject(part, &registry, &subject, None))
+                    .await?
+            }
+            (None, None) => return Err("the console has no schema registry".to_owned()),
+        };
+        encoder.warn_if_unvalidated(subject);
+        Ok(encoder)
+    }
 }
 
-fn read_files(pairs: &[Pair]) -> Result<Files, String> {
+fn read_files(pairs: &[Pair], search_path: &SearchPath) -> Result<Files, String> {
     let mut files = Files::new();
     for (topic, file) in pairs {
         if files
-            .insert(topic.clone(), Selected::from_file(file)?.into())
+            .insert(topic.clone(), search_path.read(file)?)
             .is_some()
         {
             return Err(format!("topic {topic} has two schema files"));
         }
     }
     Ok(files)
+}
+
+/// Says how the form for producing can encode a topic's keys and values: with a file, or with a subject that may not exist.
+pub(super) async fn subjects(
+    Call {
+        state,
+        client,
+        params,
+        ..
+    }: Call<'_>,
+) -> Outcome {
+    let topic = params.required("topic")?;
+    // All users share the registry's login, so the broker decides who may ask.
+    client.topic(topic, false).await?;
+    let (decoder, mut response) = (state.connector.schemas.decoder(topic), json!({}));
+    for part in Part::BOTH {
+        response[part.name()] = match (decoder.file(part), decoder.registry.clone()) {
+            (Some(_), _) => json!({"is_file": true}),
+            (None, Some(registry)) => {
+                let subject = part.subject(topic);
+                let found = task::compute(move || {
+                    registry
+                        .has_subject(&subject)
+                        .map(|exists| exists.then_some(subject))
+                });
+                json!({"subject": found.await.inspect_err(|why| warn(why)).unwrap_or_default()})
+            }
+            (None, None) => Value::Null,
+        };
+    }
+    Ok(response)
 }
 
 /// The decoder of one request.
@@ -104,7 +181,7 @@ impl Decoding {
         }
         let (mut ids, start) = (BTreeSet::new(), clock::mono());
         let visit = |record: Record| {
-            ids.extend(self.decoder.ids(&record));
+            ids.extend(self.decoder.lookups(&record).map(|(_, lookup)| lookup));
             Ok(ids.len() < MAX_IDS_PER_FETCH && clock::mono() < start + MAX_TIME)
         };
         // The scan reports an unreadable batch.
@@ -113,28 +190,29 @@ impl Decoding {
             .into_iter()
             .take_while(|_| clock::mono() < start + MAX_TIME)
         {
-            self.load_id(id).await;
+            self.load_one(&id).await;
         }
     }
 
     pub(super) async fn load_for(&self, record: &Record) {
-        for id in self.decoder.ids(record) {
-            self.load_id(id).await;
+        for (_, lookup) in self.decoder.lookups(record) {
+            self.load_one(&lookup).await;
         }
     }
 
-    async fn load_id(&self, id: SchemaId) {
+    async fn load_one(&self, lookup: &Lookup) {
         if !self.is_registry_down.get()
-            && let Err(why) = self.decoder.load(id).await
+            && let Some(registry) = &self.decoder.registry
+            && let Err(why) = registry.load(lookup).await
         {
             self.is_registry_down.set(true);
             warn(&why);
         }
     }
 
-    fn decode(&self, record: &Record) -> Vec<(Part, Result<Decoded, String>)> {
+    fn decode(&self, record: &Record) -> Parts {
         if !self.has_time() {
-            return Vec::new();
+            return Parts::default();
         }
         let start = clock::mono();
         let decoded = self.decoder.decode(record);
@@ -143,30 +221,25 @@ impl Decoding {
         decoded
     }
 
-    /// Returns the decoded key and value for a search.
-    pub(super) fn texts(&self, record: &Record) -> impl Iterator<Item = String> {
-        self.decode(record).into_iter().filter_map(|(_, result)| {
-            if result.is_err() {
-                warn("some records cannot be decoded, so only their bytes were searched");
-            }
-            Some(result.ok()?.json)
-        })
+    pub(super) fn for_search(&self, record: &Record) -> Parts {
+        let parts = self.decode(record);
+        if parts.decoded().count() < parts.0.len() {
+            warn("some records cannot be decoded, so only their bytes were searched");
+        }
+        parts
     }
 
     /// Adds at most `max` bytes of the decoded key and value to a record's document, or the reason why there are none.
     pub(super) fn annotate(&self, mut document: Value, record: &Record, max: usize) -> Value {
-        for (part, result) in self.decode(record) {
-            let name = part.name();
-            match result {
-                Ok(Decoded { format, json }) => {
-                    document[format!("{name}_format")] = format.into();
-                    document[format!("{name}_decoded")] =
-                        json[..json.floor_char_boundary(max)].into();
-                    if json.len() > max {
-                        document["is_shortened"] = true.into();
-                    }
-                }
-                Err(why) => document[format!("{name}_error")] = why.into(),
+        let parts = self.decode(record);
+        for (name, value) in parts.describe() {
+            document[name] = value;
+        }
+        for (part, json) in parts.decoded() {
+            document[format!("{}_decoded", part.name())] =
+                json[..json.floor_char_boundary(max)].into();
+            if json.len() > max {
+                document["is_shortened"] = true.into();
             }
         }
         document

@@ -1,23 +1,27 @@
 //! Prints records as text or JSON.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use highwater_batches::Record;
 use highwater_client::ConsumerRecord;
 use highwater_io_real::task;
-use serde_json::{Map, Value};
 
 use super::Consume;
 use super::template::Template;
 use crate::out::{Failure, escape_json, warn};
 use crate::record_json::document;
-use crate::schema::{Decoded, Decoder, Part, SchemaId};
+use crate::schema::{Decoder, Filter, Part, Parts};
 
 pub(super) struct Printer {
     is_json: bool,
     template: Template,
     null: Vec<u8>,
-    decoder: Decoder,
+    decoders: BTreeMap<String, Decoder>,
+    /// Each with whether any record has had its field, which is `None` before the first record.
+    filters: Vec<(Filter, Option<bool>)>,
+    /// Set until the first key that cannot be decoded, if keys are used. Usually the topic's keys then have no schema at all.
+    should_warn_of_key: bool,
     /// Set until the first tombstone, if the output would not distinguish it from an empty value.
     should_warn_of_tombstone: bool,
     buffer: Vec<u8>,
@@ -31,32 +35,90 @@ impl Printer {
                 "--format cannot be combined with --output json".to_owned(),
             ));
         }
+        let template = command
+            .format
+            .clone()
+            .unwrap_or_else(|| Template::lines(command.key_separator.as_deref()));
+        let decoder = command
+            .schemas
+            .decoder(&command.reach)
+            .map_err(Failure::Said)?;
         Ok(Self {
             is_json: out.is_json(),
-            template: command
-                .format
-                .clone()
-                .unwrap_or_else(|| Template::lines(command.key_separator.as_deref())),
+            should_warn_of_key: template.has_key()
+                || command
+                    .filters
+                    .iter()
+                    .any(|filter| filter.part == Part::Key),
+            template,
             null: command.null_marker.clone().unwrap_or_default().into(),
             should_warn_of_tombstone: command.null_marker.is_none() && command.format.is_none(),
-            decoder: command.decoder().map_err(Failure::Said)?,
+            decoders: command
+                .topics
+                .iter()
+                .map(|topic| (topic.clone(), decoder.clone().for_topic(topic)))
+                .collect(),
+            filters: command
+                .filters
+                .iter()
+                .map(|filter| (filter.clone(), None))
+                .collect(),
             buffer: Vec::new(),
         })
     }
 
     pub(super) async fn check_registry(&self) -> Result<(), Failure> {
-        self.decoder
-            .load(SchemaId::Number(0))
-            .await
-            .map_err(Failure::Said)
+        match self
+            .decoders
+            .values()
+            .find_map(|decoder| decoder.registry.as_ref())
+        {
+            Some(registry) => registry.check().await.map_err(Failure::Said),
+            None => Ok(()),
+        }
     }
 
-    /// Adds a record to the buffer. JSON also shows the delivery count of a share group's record.
+    pub(super) fn warn_of_unseen_fields(&self) {
+        for (filter, has_seen_field) in &self.filters {
+            if *has_seen_field == Some(false) {
+                warn(&filter.never_seen());
+            }
+        }
+    }
+
+    fn is_selected(&mut self, record: &Record, parts: &Parts) -> bool {
+        let mut is_selected = true;
+        for (filter, has_seen_field) in &mut self.filters {
+            let matches = filter.matches(record, parts);
+            *has_seen_field = Some(matches.is_some()).max(*has_seen_field);
+            is_selected &= matches == Some(true);
+        }
+        is_selected
+    }
+
+    fn warn_of_errors(&mut self, (topic, partition): (&str, i32), offset: i64, parts: &Parts) {
+        for (part, result) in &parts.0 {
+            let Err(why) = result else { continue };
+            let text = format!(
+                "{topic}-{partition}, offset {offset}: cannot decode the {}: {why}",
+                part.name()
+            );
+            if *part == Part::Value {
+                warn(&text);
+            } else if std::mem::take(&mut self.should_warn_of_key) {
+                warn(&format!(
+                    "{text}; further keys are not reported, and --key-format raw decodes none"
+                ));
+            }
+        }
+    }
+
+    /// Adds a record to the buffer, and returns true, unless a filter rejects it. JSON also shows a share group's delivery count.
     pub(super) async fn print(
         &mut self,
         read: ConsumerRecord,
         delivery_count: Option<i16>,
-    ) -> Result<(), Failure> {
+    ) -> Result<bool, Failure> {
         let (topic, partition) = (read.topic.as_str(), read.partition);
         let record = &mut Record {
             offset: read.offset,
@@ -65,29 +127,33 @@ impl Printer {
             value: read.value,
             headers: read.headers,
         };
-        for id in self.decoder.ids(record) {
-            self.decoder.load(id).await.map_err(Failure::Said)?;
+        let parts = match self.decoders.get(topic) {
+            Some(decoder) => decoder
+                .load_and_decode(record)
+                .await
+                .map_err(Failure::Said)?,
+            None => Parts::default(),
+        };
+        let is_selected = self.is_selected(record, &parts);
+        // JSON has the errors of the records that it prints.
+        if !self.is_json || !is_selected {
+            self.warn_of_errors((topic, partition), record.offset, &parts);
         }
-        let decoded = self.decoder.decode(record);
+        if !is_selected {
+            return Ok(false);
+        }
         if self.is_json {
             let mut json = document(record);
             json.insert("topic".to_owned(), topic.into());
             json.insert("partition".to_owned(), partition.into());
             json.extend(delivery_count.map(|count| ("delivery_count".to_owned(), count.into())));
             self.buffer
-                .extend_from_slice(escape_json(&with_decoded(json, decoded)).as_bytes());
+                .extend_from_slice(escape_json(&parts.append_to(json)).as_bytes());
             self.buffer.push(b'\n');
-            return Ok(());
+            return Ok(true);
         }
-        for (part, result) in decoded {
-            match result {
-                Ok(decoded) => part.set(record, escape_json(&decoded.json).into_owned().into()),
-                Err(why) => warn(&format!(
-                    "{topic}-{partition}, offset {}: cannot decode the {}: {why}",
-                    record.offset,
-                    part.name()
-                )),
-            }
+        for (part, json) in parts.decoded() {
+            part.set(record, escape_json(json).into_owned().into());
         }
         if record.value.is_none() && std::mem::take(&mut self.should_warn_of_tombstone) {
             warn(&format!(
@@ -98,7 +164,7 @@ impl Printer {
         }
         self.template
             .render(&mut self.buffer, (topic, partition), record, &self.null);
-        Ok(())
+        Ok(true)
     }
 
     pub(super) fn buffered_bytes(&self) -> usize {
@@ -118,22 +184,4 @@ impl Printer {
         };
         Ok(task::compute(write).await?)
     }
-}
-
-/// Returns the object as text. Decoded JSON is appended as it is, because parsing it could reorder fields and round numbers.
-pub(crate) fn with_decoded(
-    mut object: Map<String, Value>,
-    decoded: Vec<(Part, Result<Decoded, String>)>,
-) -> String {
-    let mut members = String::new();
-    for (part, result) in decoded {
-        let name = part.name();
-        match result {
-            Ok(decoded) => members.extend([",\"", name, "_decoded\":", &decoded.json]),
-            Err(why) => _ = object.insert(format!("{name}_error"), why.into()),
-        }
-    }
-    let mut text = Value::from(object).to_string();
-    text.insert_str(text.len() - 1, &members);
-    text
 }

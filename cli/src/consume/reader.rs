@@ -42,7 +42,7 @@ pub(super) struct Reader<'a> {
     client: Client,
     consumer: KafkaConsumer,
     rebalances: mpsc::UnboundedReceiver<Rebalance>,
-    printer: Printer,
+    pub(super) printer: Printer,
     /// The topics as they were at startup.
     initial: BTreeMap<String, Topic>,
     /// False until the group has assigned partitions, and during a rebalance.
@@ -213,8 +213,7 @@ impl<'a> Reader<'a> {
             let key = (record.topic.clone(), record.partition);
             if self.ends.get(&key).is_none_or(|end| record.offset < *end) {
                 printed.insert(key, record.offset + 1);
-                self.printer.print(record, None).await?;
-                self.remaining -= 1;
+                self.remaining -= u64::from(self.printer.print(record, None).await?);
             }
         }
         self.flush().await?;

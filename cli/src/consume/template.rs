@@ -52,6 +52,10 @@ impl Template {
         )
     }
 
+    pub(super) fn has_key(&self) -> bool {
+        self.0.contains(&Part::Field('k'))
+    }
+
     /// Appends the formatted record to `to`. `null` stands for a null key or value.
     pub(super) fn render(
         &self,

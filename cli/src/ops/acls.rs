@@ -1,12 +1,10 @@
 //! Lists ACLs.
 
-use highwater_client::{Client, Whom};
+use highwater_client::{Client, Error, Whom};
 use highwater_core::security::Resource;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::DescribeAclsRequest;
 use highwater_core::wire::generated::create_acls_request::AclCreation;
-
-use crate::out::Failure;
 
 /// In a filter: any value, and any pattern that applies to the name.
 const ANY: i8 = 1;
@@ -18,7 +16,7 @@ pub(crate) async fn list(
     client: &mut Client,
     principal: Option<Str>,
     resources: Vec<(Resource, Str)>,
-) -> Result<Vec<AclCreation>, Failure> {
+) -> Result<Vec<AclCreation>, Error> {
     let mut filters = Vec::from_iter(
         resources
             .into_iter()

@@ -10,10 +10,10 @@ use highwater_batches::{Header, Record};
 use serde_json::Value;
 use tokio::sync::mpsc;
 
-use super::lines::Lines;
+use super::lines::{Lines, MAX_BYTES, check_size};
+use super::schemas::Encoders;
 use super::{Input, InputFormat};
 use crate::out::{Failure, warn};
-use crate::schema::Encoder;
 use crate::{record_json, text, time};
 
 /// How many records are read ahead of the broker.
@@ -56,7 +56,7 @@ pub(super) fn open(input: &Input) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Starts to read on a separate thread, because a read from a terminal or a pipe blocks.
-pub(super) fn read(input: Input, paths: Vec<PathBuf>, encoders: Vec<Encoder>) -> Entries {
+pub(super) fn read(input: Input, paths: Vec<PathBuf>, encoders: Encoders) -> Entries {
     if input.file.is_empty() && input.format == InputFormat::Lines && std::io::stdin().is_terminal()
     {
         eprintln!("Type one record per line. Press Ctrl-D to finish.");
@@ -87,7 +87,7 @@ pub(super) fn read(input: Input, paths: Vec<PathBuf>, encoders: Vec<Encoder>) ->
 
 struct Parser<'a> {
     input: &'a Input,
-    encoders: &'a [Encoder],
+    encoders: &'a Encoders,
     sender: &'a mpsc::Sender<Result<Entry, String>>,
     origin: Origin,
     has_warned_of_seconds: bool,
@@ -95,10 +95,12 @@ struct Parser<'a> {
 
 impl Parser<'_> {
     fn read(&mut self, path: &Path) -> Result<(), String> {
-        let mut file = BufReader::new(text::open(path).map_err(|error| error.to_string())?);
+        let file = BufReader::new(text::open(path).map_err(|error| error.to_string())?);
         if self.input.format == InputFormat::Raw {
             let mut value = Vec::new();
-            file.read_to_end(&mut value)
+            file.take(MAX_BYTES as u64)
+                .read_to_end(&mut value)
+                .and_then(check_size)
                 .map_err(|error| error.to_string())?;
             return self.emit(plain(None, value.into()), None);
         }
@@ -126,10 +128,7 @@ impl Parser<'_> {
                 .null_marker
                 .as_ref()
                 .is_some_and(|marker| line == marker);
-        if self.encoders.iter().any(Encoder::is_for_values)
-            && !may_be_null
-            && line.trim_ascii().is_empty()
-        {
+        if self.encoders.encodes_values() && !may_be_null && line.trim_ascii().is_empty() {
             return Ok(());
         }
         let Some(separator) = &self.input.key_separator else {
@@ -165,6 +164,7 @@ impl Parser<'_> {
         let mut is_open = nesting.is_open_after(line);
         while is_open && let Some(line) = lines.next().map_err(|error| error.to_string())? {
             is_open = nesting.is_open_after(&line);
+            check_size(text.len() + line.len()).map_err(|error| error.to_string())?;
             text.push(b'\n');
             text.extend(line);
             extra_lines += 1;
@@ -227,9 +227,7 @@ impl Parser<'_> {
             value: Some(value.clone().into()),
         });
         record.headers.extend(headers);
-        for encoder in self.encoders {
-            encoder.encode(&mut record)?;
-        }
+        self.encoders.encode(&mut record)?;
         let entry = Entry {
             record,
             partition,

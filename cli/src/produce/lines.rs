@@ -1,11 +1,24 @@
 //! Splits a byte stream into lines.
 
 use std::collections::VecDeque;
-use std::io::{self, BufRead};
+use std::io::{self, BufRead, Read as _};
 
 use bytes::Bytes;
 
 const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
+
+/// Limits what is read before a record is complete. In base64, the largest request that brokers accept by default has 134 MiB.
+pub(super) const MAX_BYTES: usize = 256 << 20;
+
+pub(super) fn check_size(bytes: usize) -> io::Result<()> {
+    if bytes >= MAX_BYTES {
+        let limit = MAX_BYTES >> 20;
+        return Err(io::Error::other(format!(
+            "a line, a JSON value or a raw record must be under {limit} MiB; check --input and --delimiter, or split a JSON array with jq -c '.[]'"
+        )));
+    }
+    Ok(())
+}
 
 /// The lines of an input, without their line ends.
 pub(super) struct Lines<R> {
@@ -33,12 +46,11 @@ impl<R: BufRead> Lines<R> {
         }
         let delimiter = self.delimiter.as_deref().unwrap_or(b"\n");
         let mut line = Vec::new();
-        while self
-            .input
-            .read_until(delimiter[delimiter.len() - 1], &mut line)?
-            > 0
+        let mut input = (&mut self.input).take(MAX_BYTES as u64);
+        while input.read_until(delimiter[delimiter.len() - 1], &mut line)? > 0
             && !line.ends_with(delimiter)
         {}
+        check_size(line.len())?;
         let is_first = std::mem::take(&mut self.is_first) && self.delimiter.is_none();
         if is_first && line.starts_with(UTF8_BOM) {
             line.drain(..UTF8_BOM.len());
@@ -104,6 +116,12 @@ mod tests {
             ["\u{feff}a\r"]
         );
         assert_eq!(split(b"a-b--c\n--", Some("--")), ["a-b", "c\n"]);
+    }
+
+    #[test]
+    fn an_endless_line_is_rejected() {
+        let mut lines = Lines::new(io::BufReader::new(io::repeat(b'a')), None);
+        assert!(lines.next().unwrap_err().to_string().contains("256 MiB"));
     }
 
     #[test]

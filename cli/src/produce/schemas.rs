@@ -1,9 +1,14 @@
 //! The options that choose the schemas of `produce`.
 
-use clap::Args;
+use std::cell::Cell;
+use std::sync::Arc;
 
+use clap::Args;
+use highwater_batches::Record;
+
+use crate::out::warn;
 use crate::reach::Reach;
-use crate::schema::{Encoder, Part, Registry};
+use crate::schema::{Encoder, Part, Registry, SearchPath};
 
 #[derive(Args, Debug)]
 pub(super) struct Schemas {
@@ -13,6 +18,9 @@ pub(super) struct Schemas {
     /// Also encode keys, with the latest version of this subject.
     #[arg(long, value_name = "SUBJECT[#MESSAGE]", requires = "schema_registry", conflicts_with_all = ["key_schema", "value_schema"])]
     key_subject: Option<String>,
+    /// Encode keys with this version of --key-subject instead. A key's bytes include its schema id.
+    #[arg(long, value_name = "N", requires = "key_subject")]
+    key_version: Option<u32>,
     /// Encode values with the latest version of this subject [default: TOPIC-value].
     #[arg(long, value_name = "SUBJECT[#MESSAGE]", requires = "schema_registry", conflicts_with_all = ["key_schema", "value_schema"])]
     value_subject: Option<String>,
@@ -30,29 +38,106 @@ pub(super) struct Schemas {
         conflicts_with = "schema_registry"
     )]
     value_schema: Option<String>,
+    #[command(flatten)]
+    search_path: SearchPath,
 }
 
 impl Schemas {
     /// Reads the schemas. It blocks.
-    pub(super) fn encoders(&self, topic: &str, reach: &Reach) -> Result<Vec<Encoder>, String> {
-        let registry = Registry::from_option(self.schema_registry.as_deref(), reach)?;
-        let default = format!("{topic}-value");
-        let (key, value) = match registry {
-            Some(_) => (
-                self.key_subject.as_ref(),
-                self.value_subject.as_ref().or(Some(&default)),
-            ),
-            None => (self.key_schema.as_ref(), self.value_schema.as_ref()),
+    pub(super) fn encoders(&self, topic: &str, reach: &Reach) -> Result<Encoders, String> {
+        let Some(registry) = Registry::from_option(self.schema_registry.as_deref(), reach)? else {
+            let read = |part, file: &Option<String>| {
+                let Some(file) = file else { return Ok(None) };
+                let encoder = Encoder::from_file(part, self.search_path.read(file)?)
+                    .map_err(|why| format!("{file}: {why}"))?;
+                encoder.warn_if_unvalidated(file);
+                Ok::<_, String>(Some(encoder))
+            };
+            return Ok(Encoders {
+                key: read(Part::Key, &self.key_schema)?,
+                value: read(Part::Value, &self.value_schema)?,
+                key_check: Cell::default(),
+            });
         };
-        let read = |(part, argument): (Part, Option<&String>)| {
-            Some(match &registry {
-                Some(registry) => Encoder::from_subject(part, registry, argument?),
-                None => Encoder::from_file(part, argument?),
-            })
+        let read = |part, subject: &str, version| {
+            Encoder::from_subject(part, &registry, subject, version)
+                .inspect(|encoder| encoder.warn_if_unvalidated(subject))
         };
-        [(Part::Key, key), (Part::Value, value)]
-            .into_iter()
-            .filter_map(read)
-            .collect()
+        let key = self
+            .key_subject
+            .as_deref()
+            .map(|subject| read(Part::Key, subject, self.key_version))
+            .transpose()?;
+        let value = read(
+            Part::Value,
+            &self
+                .value_subject
+                .clone()
+                .unwrap_or_else(|| Part::Value.subject(topic)),
+            None,
+        )?;
+        let key_check = match key.as_ref().map(|key| key.version) {
+            None => Some(KeyCheck::Unencoded(registry, Part::Key.subject(topic))),
+            Some(Some(version @ 2..)) if self.key_version.is_none() => {
+                Some(KeyCheck::LatestVersion(version))
+            }
+            Some(_) => None,
+        };
+        Ok(Encoders {
+            key,
+            value: Some(value),
+            key_check: key_check.into(),
+        })
+    }
+}
+
+/// A reason why a key may get other bytes than an equal key in the topic. Partitioning and compaction see only the bytes.
+enum KeyCheck {
+    /// Keys are written as they are, although this subject may exist.
+    Unencoded(Arc<Registry>, String),
+    /// The bytes include the schema id, and the subject has older versions.
+    LatestVersion(i64),
+}
+
+pub(super) struct Encoders {
+    key: Option<Encoder>,
+    value: Option<Encoder>,
+    /// Taken by the first record to which it applies.
+    key_check: Cell<Option<KeyCheck>>,
+}
+
+impl Encoders {
+    pub(super) fn encodes_values(&self) -> bool {
+        self.value.is_some()
+    }
+
+    /// It may block for the first key.
+    pub(super) fn encode(&self, record: &mut Record) -> Result<(), String> {
+        if record.key.is_some() {
+            self.check_key(record);
+        }
+        self.key
+            .iter()
+            .chain(&self.value)
+            .try_for_each(|encoder| encoder.encode(record))
+    }
+
+    fn check_key(&self, record: &Record) {
+        match self.key_check.take() {
+            Some(KeyCheck::Unencoded(registry, subject)) if !Part::Key.has_schema_id(record) => {
+                // The user may have no right to that subject.
+                if registry.has_subject(&subject) == Ok(true) {
+                    warn(&format!(
+                        "keys are written as text, although the subject {subject} exists, so they replace or delete no encoded key; \
+                         add --key-subject {subject} to encode them"
+                    ));
+                }
+            }
+            Some(KeyCheck::LatestVersion(version)) if record.value.is_none() => warn(&format!(
+                "a tombstone deletes only a key that has the same schema id, and this is version {version} of its subject; \
+                 --key-version chooses an older one"
+            )),
+            other => self.key_check.set(other),
+        }
     }
 }

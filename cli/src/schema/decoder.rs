@@ -2,12 +2,23 @@
 
 use std::sync::Arc;
 
+use clap::ValueEnum;
 use highwater_batches::Record;
+use serde_json::{Map, Value};
 
 use super::frame::{Frame, Part, SchemaId};
-use super::{Registry, Schema, Selected};
+use super::{Lookup, Registry, Schema, Selected};
 
-const PARTS: [Part; 2] = [Part::Key, Part::Value];
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
+pub(crate) enum KeyFormat {
+    /// Those with a schema id. A key of 8 bytes may be a number, so it also needs the subject TOPIC-key.
+    #[default]
+    Auto,
+    /// All that begin like a schema id.
+    Schema,
+    /// None.
+    Raw,
+}
 
 /// The default decodes nothing. A schema file takes precedence over the registry.
 #[derive(Clone, Default)]
@@ -15,85 +26,219 @@ pub(crate) struct Decoder {
     pub(crate) registry: Option<Arc<Registry>>,
     pub(crate) key: Option<Arc<Selected>>,
     pub(crate) value: Option<Arc<Selected>>,
+    pub(crate) key_format: KeyFormat,
+    /// The subjects of keys and values, which [`Decoder::for_topic`] sets.
+    pub(crate) subjects: [Arc<str>; 2],
 }
 
 pub(crate) struct Decoded {
-    pub(crate) format: &'static str,
+    /// One line.
     pub(crate) json: String,
+    pub(super) format: &'static str,
+    pub(super) type_name: Option<String>,
+    pub(super) id: Option<SchemaId>,
+}
+
+/// A result for each part of a record that has a schema and is not null.
+#[derive(Default)]
+pub(crate) struct Parts(pub(crate) Vec<(Part, Result<Decoded, String>)>);
+
+impl Parts {
+    /// Returns the members that describe each part in a record's JSON, without the decoded data.
+    pub(crate) fn describe(&self) -> Map<String, Value> {
+        let mut members = Map::new();
+        for (part, result) in &self.0 {
+            let mut add = |name, value| members.insert(format!("{}_{name}", part.name()), value);
+            let Decoded {
+                format,
+                type_name,
+                id,
+                ..
+            } = match result {
+                Ok(decoded) => decoded,
+                Err(why) => {
+                    add("error", why.as_str().into());
+                    continue;
+                }
+            };
+            add("format", (*format).into());
+            type_name.as_deref().map(|name| add("type", name.into()));
+            id.map(|id| match id {
+                SchemaId::Number(id) => add("schema_id", id.into()),
+                SchemaId::Guid(id) => add("schema_guid", id.to_string().into()),
+            });
+        }
+        members
+    }
+
+    pub(crate) fn decoded(&self) -> impl Iterator<Item = (Part, &str)> {
+        self.0
+            .iter()
+            .filter_map(|(part, result)| Some((*part, &*result.as_ref().ok()?.json)))
+    }
+
+    /// Adds the parts to a record's JSON. Decoded JSON is appended as text, because parsing it could reorder fields and round numbers.
+    pub(crate) fn append_to(&self, mut object: Map<String, Value>) -> String {
+        object.extend(self.describe());
+        let mut text = Value::from(object).to_string();
+        text.pop();
+        for (part, json) in self.decoded() {
+            text.extend([",\"", part.name(), "_decoded\":", json]);
+        }
+        text + "}"
+    }
 }
 
 impl Decoder {
-    fn file(&self, part: Part) -> Option<&Selected> {
-        match part {
-            Part::Key => self.key.as_deref(),
-            Part::Value => self.value.as_deref(),
+    pub(crate) fn for_topic(self, topic: &str) -> Self {
+        Self {
+            subjects: Part::BOTH.map(|part| part.subject(topic).into()),
+            ..self
         }
     }
 
-    /// Returns what must be loaded before the record is decoded.
-    pub(crate) fn ids(&self, record: &Record) -> impl Iterator<Item = SchemaId> {
-        let parts = PARTS
+    pub(crate) fn file(&self, part: Part) -> Option<&Arc<Selected>> {
+        match part {
+            Part::Key => self.key.as_ref(),
+            Part::Value => self.value.as_ref(),
+        }
+    }
+
+    /// Returns the frame of a part that the registry is to decode.
+    fn lookup<'a>(&self, record: &'a Record, part: Part) -> Option<(Frame<'a>, Lookup)> {
+        let format = if part == Part::Key {
+            self.key_format
+        } else {
+            KeyFormat::Schema
+        };
+        if self.registry.is_none() || self.file(part).is_some() || format == KeyFormat::Raw {
+            return None;
+        }
+        let frame = Frame::of(record, part)?;
+        let lookup = Lookup {
+            id: frame.id,
+            subject: Arc::clone(&self.subjects[part as usize]),
+            needs_subject: format == KeyFormat::Auto
+                && !frame.is_in_header()
+                && part.of(record)?.len() == size_of::<i64>(),
+        };
+        Some((frame, lookup))
+    }
+
+    /// Returns what the registry must load before the record is decoded.
+    pub(crate) fn lookups(&self, record: &Record) -> impl Iterator<Item = (Part, Lookup)> {
+        Part::BOTH
             .into_iter()
-            .filter(|part| self.registry.is_some() && self.file(*part).is_none());
-        parts.filter_map(|part| Some(Frame::of(record, part)?.id))
+            .filter_map(|part| Some((part, self.lookup(record, part)?.1)))
     }
 
     /// Fails only if the registry is unavailable.
-    pub(crate) async fn load(&self, id: SchemaId) -> Result<(), String> {
-        match &self.registry {
-            Some(registry) => registry.load(id).await,
-            None => Ok(()),
+    pub(crate) async fn load_and_decode(&self, record: &Record) -> Result<Parts, String> {
+        if let Some(registry) = &self.registry {
+            for (_, lookup) in self.lookups(record) {
+                registry.load(&lookup).await?;
+            }
         }
+        Ok(self.decode(record))
     }
 
-    /// Returns a result for each part that has a schema and is not null.
-    pub(crate) fn decode(&self, record: &Record) -> Vec<(Part, Result<Decoded, String>)> {
+    pub(crate) fn decode(&self, record: &Record) -> Parts {
         let decode = |part| {
-            let result = match (self.file(part), &self.registry) {
-                (Some(file), _) => with_file(file, part.of(record)?, Frame::of(record, part)),
-                (None, Some(registry)) => {
-                    let frame = Frame::of(record, part)?;
-                    registry
-                        .cached(frame.id)
+            let result = match self.file(part) {
+                Some(file) => with_file(file, part.of(record)?, Frame::of(record, part)),
+                None => {
+                    let (frame, lookup) = self.lookup(record, part)?;
+                    let schema = self.registry.as_ref()?.cached(&lookup);
+                    schema
                         .and_then(|schema| framed(&schema, &frame))
                         .map_err(|why| format!("{}: {why}", frame.id))
                 }
-                (None, None) => return None,
             };
             // A library's error can quote the whole record.
             Some((part, result.map_err(|why| format!("{why:.500}"))))
         };
-        PARTS.into_iter().filter_map(decode).collect()
+        Parts(Part::BOTH.into_iter().filter_map(decode).collect())
     }
-}
-
-fn plain(schema: &Schema, message: &[usize], bytes: &[u8]) -> Result<Decoded, String> {
-    Ok(Decoded {
-        format: schema.format(),
-        json: schema.decode(message, bytes)?,
-    })
 }
 
 fn framed(schema: &Schema, frame: &Frame<'_>) -> Result<Decoded, String> {
     let (message, payload) = frame.split(matches!(schema, Schema::Protobuf(_)))?;
-    plain(schema, &message, payload)
+    schema.decode(&message, payload, Some(frame.id))
 }
 
-/// Avro data can begin like a frame, so both readings are tried.
 fn with_file(file: &Selected, bytes: &[u8], frame: Option<Frame<'_>>) -> Result<Decoded, String> {
-    let whole = plain(&file.schema, &file.message, bytes);
-    let Some(frame) = frame.filter(|frame| !frame.is_in_header()) else {
-        return whole;
-    };
-    // The frame's indexes refer to the registered file, whose messages may be in another order.
-    let payload = frame.split(!file.message.is_empty());
-    match (
-        whole,
-        payload.and_then(|(_, bytes)| plain(&file.schema, &file.message, bytes)),
-    ) {
-        (Ok(_), Ok(_)) => {
-            Err("it is valid both with and without a schema id at its start".to_owned())
+    let whole = || file.schema.decode(file.message()?, bytes, None);
+    match frame {
+        None => whole(),
+        Some(frame) if matches!(file.schema, Schema::Protobuf(_)) => {
+            with_protobuf_file(file, &frame)
         }
-        (whole, payload) => whole.or(payload),
+        Some(frame) if frame.is_in_header() => framed(&file.schema, &frame),
+        // Avro data can begin like a frame, so both readings are tried.
+        Some(frame) => match (whole(), framed(&file.schema, &frame)) {
+            (Ok(_), Ok(_)) => {
+                Err("it is valid both with and without a schema id at its start".to_owned())
+            }
+            (whole, payload) => whole.or(payload),
+        },
+    }
+}
+
+/// The frame's indexes refer to the registered file, of which the local one may have only a part, or another order.
+fn with_protobuf_file(file: &Selected, frame: &Frame<'_>) -> Result<Decoded, String> {
+    let (indexes, payload) = frame.split(true)?;
+    let decode = |message| file.schema.decode(message, payload, Some(frame.id));
+    match (decode(&indexes), file.message()) {
+        (Ok(decoded), Ok(chosen)) if file.is_message_named && chosen != indexes => Err(format!(
+            "its message indexes name {}; if the file has the registered order of messages, leave out #MESSAGE, and otherwise use --schema-registry",
+            decoded.type_name.unwrap_or_default()
+        )),
+        (Err(_), Ok(chosen)) if chosen != indexes => decode(chosen),
+        (decoded, _) => decoded,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Imports, contain_panic, frame};
+    use super::*;
+
+    #[test]
+    fn a_file_never_shows_a_record_as_another_message() {
+        let text = "message Paid { optional int32 n = 1; } message Refunded { optional int32 n = 1; } message Note { optional string s = 2; }";
+        let type_of = |name, index, payload: &[u8]| {
+            let imports = Imports {
+                paths: vec![".".into()],
+                ..Imports::default()
+            };
+            let file = Selected::new(Schema::protobuf(text, &imports).unwrap(), name).unwrap();
+            let record = Record {
+                value: Some([&frame::prefix(7, &[index]), payload].concat().into()),
+                ..Record::default()
+            };
+            let members = Decoder {
+                value: Some(file.into()),
+                ..Decoder::default()
+            }
+            .decode(&record)
+            .describe();
+            assert!(members.get("value_schema_id").is_none_or(|id| id == 7));
+            members
+                .get("value_type")
+                .or(members.get("value_error"))
+                .unwrap()
+                .as_str()
+                .unwrap()
+                .to_owned()
+        };
+        assert_eq!(type_of(None, 1, &[8, 1]), "Refunded");
+        assert!(type_of(Some("Paid"), 1, &[8, 1]).contains("indexes name Refunded"));
+        assert_eq!(type_of(Some("Paid"), 2, &[8, 1]), "Paid");
+        assert_eq!(type_of(Some("Paid"), 9, &[8, 1]), "Paid");
+    }
+
+    #[test]
+    fn a_panic_becomes_an_error() {
+        assert!(contain_panic::<()>(|| panic!("in a library")).is_err());
     }
 }

@@ -1,5 +1,7 @@
 //! Encodes the JSON text in a record's key or value.
 
+use std::sync::Arc;
+
 use highwater_batches::Record;
 
 use super::{Part, Registry, Schema, Selected, frame, split_message};
@@ -7,44 +9,55 @@ use crate::out::warn;
 
 pub(crate) struct Encoder {
     part: Part,
-    selected: Selected,
+    selected: Arc<Selected>,
     /// Empty for a schema file, which has no id.
     prefix: Vec<u8>,
+    /// The subject's version. A file has none.
+    pub(crate) version: Option<i64>,
 }
 
 impl Encoder {
-    pub(crate) fn from_file(part: Part, argument: &str) -> Result<Self, String> {
-        let selected = Selected::from_file(argument)?;
-        warn_if_unvalidated(&selected.schema, argument);
+    pub(crate) fn from_file(part: Part, selected: Arc<Selected>) -> Result<Self, String> {
+        selected.message()?;
         Ok(Self {
             part,
             selected,
             prefix: Vec::new(),
+            version: None,
         })
     }
 
-    /// Reads the latest version of `SUBJECT` or `SUBJECT#MESSAGE`. It blocks.
+    /// Reads a version of `SUBJECT` or `SUBJECT#MESSAGE`, by default the latest. It blocks.
     pub(crate) fn from_subject(
         part: Part,
         registry: &Registry,
         argument: &str,
+        version: Option<u32>,
     ) -> Result<Self, String> {
         let (subject, message) = split_message(argument);
-        let (id, schema) = registry
-            .latest(subject)
-            .map_err(|why| format!("subject {subject}: {why}"))?;
-        warn_if_unvalidated(&schema, subject);
-        let selected =
-            Selected::new(schema, message).map_err(|why| format!("subject {subject}: {why}"))?;
-        Ok(Self {
-            part,
-            prefix: frame::prefix(id, &selected.message),
-            selected,
-        })
+        let read = || {
+            let (id, version, schema) = registry
+                .schema_of(subject, version)
+                .map_err(|why| why.to_string())?;
+            let selected = Selected::new(schema, message)?;
+            Ok(Self {
+                part,
+                prefix: frame::prefix(id, selected.message()?),
+                selected: selected.into(),
+                version,
+            })
+        };
+        read().map_err(|why: String| format!("subject {subject}: {why}"))
     }
 
-    pub(crate) fn is_for_values(&self) -> bool {
-        self.part == Part::Value
+    /// Warns if the encoder checks only the syntax. `name` is its subject or its file.
+    pub(crate) fn warn_if_unvalidated(&self, name: &str) {
+        if let Schema::Json { .. } = self.selected.schema {
+            warn(&format!(
+                "records are not validated against the JSON Schema of {}",
+                split_message(name).0
+            ));
+        }
     }
 
     /// Null stays null, so that a tombstone remains one.
@@ -52,9 +65,9 @@ impl Encoder {
         let Some(text) = self.part.of(record) else {
             return Ok(());
         };
-        let Selected { schema, message } = &self.selected;
+        let (schema, message) = (&self.selected.schema, self.selected.message()?);
         let bytes = schema
-            .encode(message, text)
+            .encode(message, text, !self.prefix.is_empty())
             .map_err(|why| format!("cannot encode the {}: {why}", self.part.name()))?;
         if self.part == Part::Key && schema.is_unordered(message, &bytes)? {
             return Err(
@@ -73,17 +86,9 @@ impl Encoder {
     }
 }
 
-fn warn_if_unvalidated(schema: &Schema, name: &str) {
-    if let Schema::Json = schema {
-        warn(&format!(
-            "records are not validated against the JSON Schema of {name}"
-        ));
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::{Avro, Protobuf};
+    use super::super::Imports;
     use super::*;
 
     #[test]
@@ -91,14 +96,14 @@ mod tests {
         let avro = r#"{"type": "record", "name": "K", "fields": [{"name": "m", "type": {"type": "map", "values": "int"}}]}"#;
         let proto = r#"syntax = "proto3"; message K { map<string, int32> m = 1; }"#;
         for schema in [
-            Schema::Avro(Avro::parse(avro, &[]).unwrap().into()),
-            Schema::Protobuf(Protobuf::parse(proto, Vec::new(), None).unwrap()),
+            Schema::avro(avro, &Vec::new()).unwrap(),
+            Schema::protobuf(proto, &Imports::default()).unwrap(),
         ] {
             for (json, expected) in [
                 (r#"{"m": {"a": 1}}"#, false),
                 (r#"{"m": {"a": 1, "b": 2}}"#, true),
             ] {
-                let bytes = schema.encode(&[0], json.as_bytes()).unwrap();
+                let bytes = schema.encode(&[0], json.as_bytes(), false).unwrap();
                 assert_eq!(schema.is_unordered(&[0], &bytes), Ok(expected));
             }
         }

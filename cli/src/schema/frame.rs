@@ -16,6 +16,8 @@ pub(crate) enum Part {
 }
 
 impl Part {
+    pub(crate) const BOTH: [Self; 2] = [Self::Key, Self::Value];
+
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Key => "key",
@@ -28,6 +30,16 @@ impl Part {
             Self::Key => "__key_schema_id",
             Self::Value => "__value_schema_id",
         }
+    }
+
+    /// Returns the subject that serializers use by default.
+    pub(crate) fn subject(self, topic: &str) -> String {
+        format!("{topic}-{}", self.name())
+    }
+
+    /// Returns true if this part of the record begins like a schema id, or has one in a header.
+    pub(crate) fn has_schema_id(self, record: &Record) -> bool {
+        Frame::of(record, self).is_some()
     }
 
     pub(super) fn of(self, record: &Record) -> Option<&[u8]> {

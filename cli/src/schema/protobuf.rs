@@ -1,66 +1,104 @@
 //! Protobuf messages and their JSON mapping.
 
+mod built_in;
 pub(super) mod files;
-
-use std::io;
-use std::path::Path;
+mod to_json;
 
 use prost_reflect::prost::Message as _;
 use prost_reflect::{
-    DynamicMessage, FileDescriptor, MessageDescriptor, ReflectMessage as _, SerializeOptions,
-    Value, prost_types,
+    DynamicMessage, FieldDescriptor, FileDescriptor, MessageDescriptor, ReflectMessage as _, Value,
+    prost_types,
 };
 
-use super::{References, check_depth, check_size, decimal};
+use super::{check_depth, decimal};
+use files::Imports;
+use to_json::Writer;
+
+const ANY: &str = "google.protobuf.Any";
 
 pub(super) struct Protobuf {
     file: FileDescriptor,
-    /// A descriptor lists the entry type of each map field as a nested message. Text does not, so there it has no index.
-    counts_map_entries: bool,
+    /// The full names of the nested messages that have no index.
+    uncounted: Vec<String>,
+    /// A record names a registered schema itself, so a field that the schema lacks is no sign of a wrong one.
+    is_registered: bool,
 }
 
 impl Protobuf {
-    /// `text` is source code, or a descriptor in base64. Only a local file has a `directory` for its imports.
-    pub(super) fn parse(
-        text: &str,
-        references: References,
-        directory: Option<&Path>,
-    ) -> Result<Self, String> {
-        let file = files::compile(text, references, directory)
-            .map_err(|error| format!("invalid Protobuf schema: {error:?}"))?;
+    /// `text` is source code, or a descriptor in base64.
+    pub(super) fn parse(text: &str, imports: &Imports) -> Result<Self, String> {
+        let root = files::compile(text, imports)
+            .map_err(|why| format!("cannot read the Protobuf schema: {why}"))?;
+        // Confluent's serializers look through a file that only re-exports another.
+        let exported = Vec::from_iter(root.public_dependencies());
+        let file = match &exported[..] {
+            [exported] if root.messages().len() == 0 => exported.clone(),
+            _ => root.clone(),
+        };
+        let package = file.package_name();
+        let qualify = |name| {
+            format!("{package}.{name}")
+                .trim_start_matches('.')
+                .to_owned()
+        };
+        let name = file.name();
+        let text = imports
+            .references
+            .iter()
+            .find(|(one, _)| one == name)
+            .map_or(text, |(_, text)| text);
         Ok(Self {
+            uncounted: files::uncounted_entries(text)
+                .into_iter()
+                .map(qualify)
+                .collect(),
+            is_registered: imports.paths.is_empty(),
             file,
-            counts_map_entries: files::descriptor(text).is_some(),
         })
     }
 
-    fn children(&self, parent: Option<&MessageDescriptor>) -> Vec<MessageDescriptor> {
+    pub(super) fn has_several_messages(&self) -> bool {
+        self.file.messages().len() > 1
+    }
+
+    fn children(
+        &self,
+        parent: Option<&MessageDescriptor>,
+        uncounted: &[String],
+    ) -> Vec<MessageDescriptor> {
         match parent {
             None => self.file.messages().collect(),
             Some(parent) => parent
                 .child_messages()
-                .filter(|one| self.counts_map_entries || !one.is_map_entry())
+                .filter(|one| uncounted.iter().all(|name| name != one.full_name()))
                 .collect(),
         }
     }
 
-    fn message(&self, indexes: &[usize]) -> Result<MessageDescriptor, String> {
+    fn message_without(
+        &self,
+        uncounted: &[String],
+        indexes: &[usize],
+    ) -> Result<MessageDescriptor, String> {
         let child = |parent: Option<_>, index: &usize| {
-            self.children(parent.as_ref())
+            self.children(parent.as_ref(), uncounted)
                 .into_iter()
                 .nth(*index)
                 .map(Some)
         };
-        indexes
-            .iter()
-            .try_fold(None, child)
-            .flatten()
+        let message = indexes.iter().try_fold(None, child).flatten();
+        message
+            .filter(|message| !message.is_map_entry())
             .ok_or_else(|| format!("the schema has no message at {indexes:?}"))
+    }
+
+    fn message(&self, indexes: &[usize]) -> Result<MessageDescriptor, String> {
+        self.message_without(&self.uncounted, indexes)
     }
 
     /// Returns the indexes of a message. Its package may be left out, and so may the name of a file's only message.
     pub(super) fn find(&self, name: Option<&str>) -> Result<Vec<usize>, String> {
-        let top = self.children(None);
+        let top = self.children(None, &[]);
         let names = Vec::from_iter(top.iter().map(MessageDescriptor::name)).join(", ");
         let name = match (name, &top[..]) {
             (Some(name), _) => name,
@@ -71,7 +109,10 @@ impl Protobuf {
         let package = format!("{}.", self.file.package_name());
         let (mut indexes, mut parent) = (Vec::new(), None);
         for part in name.strip_prefix(&package).unwrap_or(name).split('.') {
-            let mut children = self.children(parent.as_ref()).into_iter().enumerate();
+            let mut children = self
+                .children(parent.as_ref(), &self.uncounted)
+                .into_iter()
+                .enumerate();
             let (index, child) = children
                 .find(|(_, one)| one.name() == part)
                 .ok_or_else(|| format!("it has no message {name}; it has {names}"))?;
@@ -81,18 +122,31 @@ impl Protobuf {
         Ok(indexes)
     }
 
-    pub(super) fn decode(&self, indexes: &[usize], bytes: &[u8]) -> Result<String, String> {
-        let mut message = DynamicMessage::decode(self.message(indexes)?, bytes)
-            .map_err(|error| error.to_string())?;
-        visit(&mut message, 1, show_decimal)?;
-        let options = SerializeOptions::new()
-            .use_proto_field_name(true)
-            .skip_default_fields(false);
-        let mut json = serde_json::Serializer::new(Bounded(Vec::new()));
-        message
-            .serialize_with_options(&mut json, &options)
-            .map_err(|error| error.to_string())?;
-        String::from_utf8(json.into_inner().0).map_err(|error| error.to_string())
+    /// Returns the JSON, and the message's name.
+    pub(super) fn decode(
+        &self,
+        indexes: &[usize],
+        bytes: &[u8],
+    ) -> Result<(String, String), String> {
+        let write = |message: &Result<MessageDescriptor, String>, shows_unknown| {
+            let message = message.as_ref().map_err(String::clone)?;
+            Ok((
+                Writer::write(message, bytes, shows_unknown)?,
+                message.full_name().to_owned(),
+            ))
+        };
+        let message = self.message(indexes);
+        // A serializer that takes its indexes from generated code counts every map entry, whatever the registered text is.
+        if self.is_registered && !self.uncounted.is_empty() {
+            let generated = self.message_without(&[], indexes);
+            if generated != message
+                && let Ok(decoded) =
+                    write(&message, false).or_else(|_: String| write(&generated, false))
+            {
+                return Ok(decoded);
+            }
+        }
+        write(&message, self.is_registered)
     }
 
     pub(super) fn is_unordered(&self, indexes: &[usize], bytes: &[u8]) -> Result<bool, String> {
@@ -114,7 +168,7 @@ impl Protobuf {
                 "a large integer must be in range, and have no point or exponent".to_owned(),
             );
         }
-        visit(&mut message, 1, store_decimal)?;
+        prepare(&mut message, 1)?;
         Ok(message.encode_to_vec())
     }
 }
@@ -142,66 +196,49 @@ fn replace_large_doubles(json: &mut serde_json::Value) -> usize {
     }
 }
 
-/// Limits the JSON, in which an empty message of two bytes shows all its fields.
-struct Bounded(Vec<u8>);
-
-impl io::Write for Bounded {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        check_size(self.0.len() + bytes.len()).map_err(io::Error::other)?;
-        self.0.write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+fn is_decimal(message: &MessageDescriptor) -> bool {
+    message.full_name() == "confluent.type.Decimal"
+        && message.get_field_by_name("decimal").is_some()
 }
 
-type Convert = fn(&mut DynamicMessage) -> Result<(), String>;
+fn missing_field(field: &FieldDescriptor) -> String {
+    format!("the required field {} is missing", field.full_name())
+}
 
-/// Converts every decimal, and checks what the library does not: unknown fields, required fields, and the depth inside an `Any`.
-fn visit(message: &mut DynamicMessage, depth: usize, convert: Convert) -> Result<(), String> {
+/// Stores every decimal, and checks what the library does not: required fields, and the depth inside an `Any`.
+fn prepare(message: &mut DynamicMessage, depth: usize) -> Result<(), String> {
     check_depth(depth)?;
     let descriptor = message.descriptor();
-    let name = descriptor.full_name();
-    if let Some(field) = message.unknown_fields().next() {
-        return Err(format!("{name} has no field number {}", field.number()));
-    }
     if let Some(field) = descriptor
         .fields()
         .find(|field| field.is_required() && !message.has_field(field))
     {
-        return Err(format!(
-            "the required field {} is missing",
-            field.full_name()
-        ));
-    }
-    match name {
-        "confluent.type.Decimal" if descriptor.get_field_by_name("decimal").is_some() => {
-            convert(message)
-        }
-        "google.protobuf.Any" => visit_any(message, depth, convert),
-        _ => {
-            message
-                .fields_mut()
-                .try_for_each(|(_, value)| visit_value(value, depth, convert))?;
-            message
-                .extensions_mut()
-                .try_for_each(|(_, value)| visit_value(value, depth, convert))
-        }
+        Err(missing_field(&field))
+    } else if is_decimal(&descriptor) {
+        store_decimal(message)
+    } else if descriptor.full_name() == ANY {
+        prepare_any(message, depth)
+    } else {
+        message
+            .fields_mut()
+            .try_for_each(|(_, value)| prepare_value(value, depth))?;
+        message
+            .extensions_mut()
+            .try_for_each(|(_, value)| prepare_value(value, depth))
     }
 }
 
-fn visit_value(value: &mut Value, depth: usize, convert: Convert) -> Result<(), String> {
-    let item = |item| visit_value(item, depth, convert);
+fn prepare_value(value: &mut Value, depth: usize) -> Result<(), String> {
+    let item = |item| prepare_value(item, depth);
     match value {
-        Value::Message(message) => visit(message, depth + 1, convert),
+        Value::Message(message) => prepare(message, depth + 1),
         Value::List(items) => items.iter_mut().try_for_each(item),
         Value::Map(items) => items.values_mut().try_for_each(item),
         _ => Ok(()),
     }
 }
 
-fn visit_any(message: &mut DynamicMessage, depth: usize, convert: Convert) -> Result<(), String> {
+fn prepare_any(message: &mut DynamicMessage, depth: usize) -> Result<(), String> {
     let any: prost_types::Any = message.transcode_to().map_err(|error| error.to_string())?;
     let name = any.type_url.rsplit('/').next().unwrap_or_default();
     let descriptor = message.descriptor().parent_pool().get_message_by_name(name);
@@ -210,7 +247,7 @@ fn visit_any(message: &mut DynamicMessage, depth: usize, convert: Convert) -> Re
     message.clear_field_by_name("value");
     let mut inner = DynamicMessage::decode(descriptor, bytes::Bytes::from(any.value))
         .map_err(|error| error.to_string())?;
-    visit(&mut inner, depth + 1, convert)?;
+    prepare(&mut inner, depth + 1)?;
     set(message, "value", Value::Bytes(inner.encode_to_vec().into()))
 }
 
@@ -258,88 +295,4 @@ fn store_decimal(message: &mut DynamicMessage) -> Result<(), String> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const FILE: &str = r#"
-        package p;
-        import "google/protobuf/any.proto";
-        import "confluent/meta.proto";
-        import "confluent/type/decimal.proto";
-        message A { optional google.protobuf.Any any = 1; }
-        message B {
-            map<string, int32> m = 1;
-            message C { required confluent.type.Decimal d = 1 [(confluent.field_meta) = { params: [{ key: "a", value: "b" }] }]; }
-        }"#;
-
-    fn schema() -> Protobuf {
-        Protobuf::parse(FILE, Vec::new(), None).unwrap()
-    }
-
-    #[test]
-    fn a_message_is_never_guessed() {
-        let schema = schema();
-        assert_eq!(schema.find(Some("p.B.C")).unwrap(), [1, 0]);
-        assert!(schema.find(None).unwrap_err().contains("A, B"));
-        assert!(schema.find(Some("C")).is_err());
-        assert!(schema.decode(&[2], &[]).is_err());
-        assert!(
-            schema
-                .decode(&[0], &[16, 1])
-                .unwrap_err()
-                .contains("no field number 2")
-        );
-        assert!(
-            schema
-                .encode(&[1, 0], "{}")
-                .unwrap_err()
-                .contains("required")
-        );
-    }
-
-    #[test]
-    fn a_decimal_is_text_only_in_json() {
-        let (json, bytes) = (r#"{"d":{"decimal":"-0.01"}}"#, [10, 5, 10, 1, 255, 24, 2]);
-        assert_eq!(schema().encode(&[1, 0], json).unwrap(), bytes);
-        assert_eq!(schema().decode(&[1, 0], &bytes).unwrap(), json);
-    }
-
-    #[test]
-    fn the_depth_is_limited_through_any() {
-        let wrap = |value, _| {
-            let any = prost_types::Any {
-                type_url: "type.googleapis.com/p.A".to_owned(),
-                value,
-            };
-            [vec![10], any.encode_length_delimited_to_vec()].concat()
-        };
-        let decode = |levels| schema().decode(&[0], &(0..levels).fold(Vec::new(), wrap));
-        assert_eq!(decode(15).unwrap().matches("@type").count(), 15);
-        assert!(decode(1000).unwrap_err().contains("nested deeper"));
-    }
-
-    #[test]
-    fn deep_messages_do_not_overflow_the_stack() {
-        let schema = Protobuf::parse("message A { optional A a = 1; }", Vec::new(), None).unwrap();
-        let json = format!("{}null{}", r#"{"a":"#.repeat(500), "}".repeat(500));
-        assert!(schema.encode(&[0], &json).is_err());
-        let bytes = (0..500).fold(vec![10, 0], |inner: Vec<u8>, _| inner.encode_to_vec());
-        assert!(
-            schema
-                .decode(&[0], &bytes)
-                .unwrap_err()
-                .contains("recursion")
-        );
-    }
-
-    #[test]
-    fn an_integer_is_never_rounded() {
-        let file = "message A { repeated uint64 n = 1; optional double d = 2; }";
-        let schema = Protobuf::parse(file, Vec::new(), None).unwrap();
-        let encode = |number| schema.encode(&[0], &format!(r#"{{"n":[{number}],"d":1e30}}"#));
-        assert!(encode("9007199254740993.0").is_err());
-        assert!(encode("18446744073709551616").is_err());
-        let json = schema.decode(&[0], &encode("18446744073709551615").unwrap());
-        assert!(json.unwrap().contains("18446744073709551615"));
-    }
-}
+mod tests;

@@ -1,20 +1,21 @@
 //! Reads schemas from a registry with Confluent's REST API. It follows no redirect, and no URL in a schema.
 
+mod login;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::ErrorKind;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use highwater_io_real::{clock, task};
 use highwater_security::{Keys, tls};
 use serde_json::Value;
 use ureq::http::Uri;
 
 use super::frame::SchemaId;
-use super::{Avro, MAX_SCHEMA_BYTES, Protobuf, References, Schema};
+use super::{Imports, MAX_SCHEMA_BYTES, References, Schema};
+use crate::out::warn;
 use crate::reach::{ConfigFile, Reach};
 use crate::web;
 
@@ -28,18 +29,34 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(500);
 
 pub(super) enum Error {
-    /// The registry is down, or rejects this client.
+    /// The registry is down.
     Unavailable(String),
-    /// The schema is missing or invalid.
+    Denied(String),
+    Missing(String),
+    /// The schema is invalid or too large.
     Unusable(String),
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::Unavailable(why) | Self::Unusable(why)) = self;
+        let (Self::Unavailable(why) | Self::Denied(why) | Self::Missing(why) | Self::Unusable(why)) =
+            self;
         f.write_str(why)
     }
 }
+
+/// A schema id is unique only within a context, and the registry finds the context by the subject.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Lookup {
+    pub(crate) id: SchemaId,
+    /// Empty if it is unknown.
+    pub(super) subject: Arc<str>,
+    /// The data may well be no schema id, so it counts only if the subject exists.
+    pub(super) needs_subject: bool,
+}
+
+/// A schema's id and subject. Without an id, it stands for the subject's latest version.
+type Key = (Option<SchemaId>, Arc<str>);
 
 struct Cached {
     schema: Result<Arc<Schema>, String>,
@@ -51,8 +68,8 @@ pub(crate) struct Registry {
     agent: ureq::Agent,
     /// How long network errors and the statuses 429 and 5xx are retried.
     retry_for: Duration,
-    authorization: Option<String>,
-    cache: Mutex<BTreeMap<SchemaId, Cached>>,
+    headers: Vec<(&'static str, String)>,
+    cache: Mutex<BTreeMap<Key, Cached>>,
 }
 
 impl Registry {
@@ -91,8 +108,7 @@ impl Registry {
             url: url.trim_end_matches('/').to_owned(),
             agent,
             retry_for: timeout,
-            authorization: authorization(config)
-                .map_err(|why| format!("{}: {why}", config.name))?,
+            headers: login::headers(config).map_err(|why| format!("{}: {why}", config.name))?,
             cache: Mutex::default(),
         }))
     }
@@ -105,60 +121,121 @@ impl Registry {
         self
     }
 
-    fn cache(&self) -> MutexGuard<'_, BTreeMap<SchemaId, Cached>> {
+    fn cache(&self) -> MutexGuard<'_, BTreeMap<Key, Cached>> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn cached(&self, id: SchemaId) -> Result<Arc<Schema>, String> {
-        self.cache()
-            .get(&id)
-            .ok_or("it could not be read from the registry")?
-            .schema
-            .clone()
+    pub(super) fn cached(&self, lookup: &Lookup) -> Result<Arc<Schema>, String> {
+        let (cache, subject) = (self.cache(), &lookup.subject);
+        let get = |id| {
+            let cached = cache.get(&(id, Arc::clone(subject)));
+            cached
+                .ok_or("it could not be read from the registry")?
+                .schema
+                .clone()
+        };
+        if lookup.needs_subject && get(None).is_err() {
+            return Err(format!(
+                "the key may be a 64-bit integer, and the subject {subject} was not found; --key-format schema decodes it anyway"
+            ));
+        }
+        get(Some(lookup.id))
     }
 
     /// Caches the schema, or the reason why it is unusable. Fails only if the registry is unavailable.
-    pub(super) async fn load(self: &Arc<Self>, id: SchemaId) -> Result<(), String> {
-        let is_fresh =
-            |one: &Cached| one.schema.is_ok() || clock::mono() < one.loaded_at + RETRY_AFTER;
-        if self.cache().get(&id).is_some_and(is_fresh) {
-            return Ok(());
+    pub(crate) async fn load(self: &Arc<Self>, lookup: &Lookup) -> Result<(), String> {
+        let key = |id| (id, Arc::clone(&lookup.subject));
+        if !lookup.needs_subject || self.load_key(key(None)).await? {
+            self.load_key(key(Some(lookup.id))).await?;
         }
-        let path = match id {
-            SchemaId::Number(id) => format!("schemas/ids/{id}"),
-            SchemaId::Guid(id) => format!("schemas/guids/{id}"),
-        };
-        let registry = Arc::clone(self);
-        let schema = match task::compute(move || registry.compile(&registry.get(&path)?)).await {
+        Ok(())
+    }
+
+    /// Fails if the registry is unavailable.
+    pub(crate) async fn check(self: &Arc<Self>) -> Result<(), String> {
+        self.load_key((Some(SchemaId::Number(0)), Arc::default()))
+            .await
+            .map(drop)
+    }
+
+    /// Returns true if the schema is usable.
+    async fn load_key(self: &Arc<Self>, key: Key) -> Result<bool, String> {
+        if let Some(one) = self.cache().get(&key)
+            && (one.schema.is_ok() || clock::mono() < one.loaded_at + RETRY_AFTER)
+        {
+            return Ok(one.schema.is_ok());
+        }
+        let (registry, wanted) = (Arc::clone(self), key.clone());
+        let schema = match task::compute(move || registry.compile(&registry.find(&wanted)?)).await {
             Ok(schema) => Ok(Arc::new(schema)),
-            Err(Error::Unusable(why)) => Err(why),
-            Err(Error::Unavailable(why)) => return Err(why),
+            // A user may have no right to a subject that does not exist. The record's other lookups notice an outage.
+            Err(Error::Unavailable(why) | Error::Denied(why)) if key.0.is_some() => {
+                return Err(why);
+            }
+            Err(error) => Err(error.to_string()),
         };
-        let mut cache = self.cache();
+        let (mut cache, is_usable) = (self.cache(), schema.is_ok());
         // Binary data can look like any number of ids, and those must not displace real schemas.
         if cache.len() >= MAX_CACHED
-            && let Some((&oldest, _)) = cache
+            && let Some((oldest, _)) = cache
                 .iter()
                 .min_by_key(|(_, one)| (one.schema.is_ok(), one.loaded_at))
         {
+            let oldest = oldest.clone();
             cache.remove(&oldest);
         }
         cache.insert(
-            id,
+            key,
             Cached {
                 schema,
                 loaded_at: clock::mono(),
             },
         );
-        Ok(())
+        Ok(is_usable)
     }
 
-    /// Returns the id and the schema of a subject's latest version. It blocks.
-    pub(super) fn latest(&self, subject: &str) -> Result<(i32, Schema), Error> {
-        let found = self.version(subject, "latest")?;
+    fn find(&self, (id, subject): &Key) -> Result<Value, Error> {
+        let path = match id {
+            None => return self.version(subject, "latest"),
+            Some(SchemaId::Guid(id)) => return self.get(&format!("schemas/guids/{id}")),
+            Some(SchemaId::Number(id)) => format!("schemas/ids/{id}"),
+        };
+        if subject.is_empty() {
+            return self.get(&path);
+        }
+        match self.get(&format!("{path}?subject={}", web::percent_encode(subject))) {
+            // A record's subject need not be named after its topic. Confluent's registry then uses the default context by itself.
+            Err(Error::Missing(_)) => self.get(&path),
+            Err(Error::Denied(_)) => self.get(&path).inspect(|_| {
+                warn(&format!("the registry denies access to the subject {subject}, so {path} is read from the default context"));
+            }),
+            found => found,
+        }
+    }
+
+    /// Returns true if the subject has a version. It blocks.
+    pub(crate) fn has_subject(&self, subject: &str) -> Result<bool, String> {
+        match self.version(subject, "latest") {
+            Err(Error::Missing(_)) => Ok(false),
+            Err(Error::Unavailable(why) | Error::Denied(why)) => Err(why),
+            Ok(_) | Err(Error::Unusable(_)) => Ok(true),
+        }
+    }
+
+    /// Returns the id, the number and the schema of a subject's version, by default the latest. It blocks.
+    pub(super) fn schema_of(
+        &self,
+        subject: &str,
+        version: Option<u32>,
+    ) -> Result<(i32, Option<i64>, Schema), Error> {
+        let version = version.map_or("latest".to_owned(), |number| {
+            format!("{number}?deleted=true")
+        });
+        let found = self.version(subject, &version)?;
         let id = found["id"].as_i64().and_then(|id| id.try_into().ok());
         Ok((
             id.ok_or_else(|| self.unavailable("its response has no id"))?,
+            found["version"].as_i64(),
             self.compile(&found)?,
         ))
     }
@@ -178,9 +255,15 @@ impl Registry {
         };
         let text = self.text(found)?;
         let schema = match found["schemaType"].as_str().unwrap_or("AVRO") {
-            "AVRO" => Avro::parse(text, &references()?).map(|schema| Schema::Avro(schema.into())),
-            "PROTOBUF" => Protobuf::parse(text, references()?, None).map(Schema::Protobuf),
-            "JSON" => Ok(Schema::Json),
+            "AVRO" => Schema::avro(text, &references()?),
+            "PROTOBUF" => Schema::protobuf(
+                text,
+                &Imports {
+                    references: references()?,
+                    paths: Vec::new(),
+                },
+            ),
+            "JSON" => Ok(Schema::json(text)),
             other => Err(format!("the schema type {other} is not supported")),
         };
         schema.map_err(Error::Unusable)
@@ -209,6 +292,16 @@ impl Registry {
                 )));
             }
             seen.push(name.to_owned());
+            // A reference is in the context of its schema, as in `:.shop:orders-value`, unless it names another.
+            let parent = of["subject"]
+                .as_str()
+                .and_then(|parent| parent.strip_prefix(":.")?.split_once(':'));
+            let subject = &match parent {
+                Some((context, _)) if !subject.starts_with(":.") => {
+                    format!(":.{context}:{subject}")
+                }
+                _ => subject.to_owned(),
+            };
             // Old records outlive the soft deletion of their schemas.
             let found = self.version(subject, &format!("{version}?deleted=true"))?;
             self.read_references(&found, seen, all)?;
@@ -225,8 +318,8 @@ impl Registry {
 
     fn request(&self, path: &str) -> Result<(u16, Vec<u8>), ureq::Error> {
         let mut request = self.agent.get(format!("{}/{path}", self.url));
-        if let Some(value) = &self.authorization {
-            request = request.header("Authorization", value);
+        for (name, value) in &self.headers {
+            request = request.header(*name, value);
         }
         let request = request.config().http_status_as_error(false).build();
         request.call().and_then(|mut response| {
@@ -279,11 +372,15 @@ impl Registry {
             code.is_some_and(|code| code / 100 == 404) || path.starts_with("schemas/guids/");
         match status {
             200..300 => json.ok_or_else(|| self.unavailable("its response is not JSON")),
-            404 if is_missing => Err(Error::Unusable(format!("the registry has no {path}"))),
+            404 if is_missing => {
+                let route = path.split('?').next().unwrap_or(path);
+                Err(Error::Missing(format!("the registry has no {route}")))
+            }
             404 => Err(self.unavailable("it has no such route; check the URL's path")),
             401 | 403 => {
-                Err(self
-                    .unavailable("access denied; check basic.auth.user.info or bearer.auth.token"))
+                let why = self
+                    .unavailable("access denied; check basic.auth.user.info or bearer.auth.token");
+                Err(Error::Denied(why.to_string()))
             }
             _ => Err(self.unavailable(&format!("http status: {status}"))),
         }
@@ -294,39 +391,6 @@ impl Registry {
             "cannot use the schema registry at {}: {why}",
             self.url
         ))
-    }
-}
-
-fn authorization(config: &ConfigFile) -> Result<Option<String>, String> {
-    let get = |key| {
-        config
-            .get(&format!("{PREFIX}{key}"))
-            .or_else(|| config.get(key))
-            .filter(|value| !value.is_empty())
-    };
-    for (key, supported) in [
-        ("basic.auth.credentials.source", "USER_INFO"),
-        ("bearer.auth.credentials.source", "STATIC_TOKEN"),
-    ] {
-        if get(key).is_some_and(|source| source != supported) {
-            return Err(format!("{key}: only {supported} is supported"));
-        }
-    }
-    for key in ["basic.auth.user.info", "bearer.auth.token"] {
-        let after_start = get(key).and_then(|value| value.split_once("${"));
-        if after_start
-            .and_then(|(_, rest)| rest.split_once('}'))
-            .is_some_and(|(inner, _)| inner.contains(':'))
-        {
-            return Err(format!("{key}: its placeholder cannot be resolved"));
-        }
-    }
-    match (get("basic.auth.user.info"), get("bearer.auth.token")) {
-        (Some(_), Some(_)) => {
-            Err("set either basic.auth.user.info or bearer.auth.token".to_owned())
-        }
-        (Some(login), None) => Ok(Some(format!("Basic {}", BASE64_STANDARD.encode(login)))),
-        (None, token) => Ok(token.map(|token| format!("Bearer {token}"))),
     }
 }
 

@@ -11,7 +11,6 @@ use super::Run;
 use super::codec::Codec;
 use super::judge::{Finding, Problem, Stop};
 use super::process::{ProcessGroup, tail};
-use crate::consume::printer::with_decoded;
 use crate::record_json;
 use crate::sandbox::Variables;
 
@@ -137,7 +136,7 @@ fn write_records<'a>(
             ("topic".to_owned(), topic.as_str().into()),
             ("partition".to_owned(), (*partition).into()),
         ]);
-        with_decoded(document, codec.decode(record)) + "\n"
+        codec.decode(record).append_to(document) + "\n"
     });
     let written =
         std::fs::write(path, String::from_iter(lines)).and_then(|()| std::path::absolute(path));

@@ -12,13 +12,14 @@ use super::Options;
 use super::matcher::{Matcher, id_of};
 use crate::reach::ConfigFile;
 use crate::sandbox::{listen, registry};
-use crate::schema::{Decoded, Decoder, Encoder, Part, Registry, SchemaId};
+use crate::schema::{Decoder, Encoder, KeyFormat, Part, Parts, Registry, SchemaId};
 use crate::text;
 
 pub(super) struct Codec {
     /// The registry for the user's commands.
     pub(super) url: String,
     store: Arc<registry::Registry>,
+    client: Arc<Registry>,
     decoder: Decoder,
     loaded: Mutex<BTreeSet<SchemaId>>,
     encoders: Vec<(String, Encoder)>,
@@ -41,12 +42,11 @@ impl Codec {
                 (Part::Value, &details.schema),
             ] {
                 let Some(file) = file else { continue };
-                let subject = register(&store, &format!("{topic}-{}", part.name()), file)?;
-                encoders.push((
-                    topic.clone(),
-                    Encoder::from_subject(part, &client, &subject)
-                        .map_err(|why| format!("{file}: {why}"))?,
-                ));
+                let subject = register(&store, &part.subject(topic), file)?;
+                let encoder = Encoder::from_subject(part, &client, &subject, None)
+                    .map_err(|why| format!("{file}: {why}"))?;
+                encoder.warn_if_unvalidated(&subject);
+                encoders.push((topic.clone(), encoder));
             }
         }
         let has_rule = |topic: &str| {
@@ -74,8 +74,10 @@ impl Codec {
         Ok(Self {
             url: own.unwrap_or(url),
             store,
+            client: Arc::clone(&client),
             decoder: Decoder {
                 registry: Some(client),
+                key_format: KeyFormat::Schema,
                 ..Decoder::default()
             },
             loaded: Mutex::default(),
@@ -93,21 +95,26 @@ impl Codec {
     }
 
     /// Decodes the parts that name a registered schema. It blocks for the first record of each schema.
-    pub(super) fn decode(&self, record: &Record) -> Vec<(Part, Result<Decoded, String>)> {
+    pub(super) fn decode(&self, record: &Record) -> Parts {
         let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
-        for id in self.decoder.ids(record) {
+        for (_, lookup) in self.decoder.lookups(record) {
             // A runtime cannot start inside another.
             let load = || {
                 std::thread::scope(|scope| {
-                    scope.spawn(|| process::run(self.decoder.load(id))).join()
+                    scope
+                        .spawn(|| process::run(self.client.load(&lookup)))
+                        .join()
                 })
             };
-            if !loaded.contains(&id) && self.store.contains(id) && matches!(load(), Ok(Ok(()))) {
-                loaded.insert(id);
+            if !loaded.contains(&lookup.id)
+                && self.store.contains(lookup.id)
+                && matches!(load(), Ok(Ok(())))
+            {
+                loaded.insert(lookup.id);
             }
         }
         if loaded.is_empty() {
-            Vec::new()
+            Parts::default()
         } else {
             self.decoder.decode(record)
         }
@@ -115,29 +122,23 @@ impl Codec {
 
     /// Says why a record that names a registered schema cannot be decoded.
     pub(super) fn error(&self, record: &Record) -> Option<String> {
-        self.decode(record).into_iter().find_map(|(part, decoded)| {
-            let why = decoded.err()?;
-            // A plain key, such as a number, can begin like a schema id.
-            let mut alone = record.clone();
-            if part == Part::Key {
-                alone.value = None
-            } else {
-                alone.key = None
-            }
-            self.decoder
-                .ids(&alone)
-                .any(|id| self.store.contains(id))
-                .then_some(why)
-        })
+        self.decode(record)
+            .0
+            .into_iter()
+            .find_map(|(part, decoded)| {
+                // A plain key, such as a number, can begin like a schema id.
+                let mut lookups = self.decoder.lookups(record);
+                decoded.err().filter(|_| {
+                    lookups.any(|(one, lookup)| one == part && self.store.contains(lookup.id))
+                })
+            })
     }
 
     /// Returns a record's ID, or `None` if it has none.
     pub(super) fn id(&self, topic: &str, record: &Record) -> Option<Bytes> {
         let mut plain = record.clone();
-        for (part, decoded) in self.decode(record) {
-            if let Ok(decoded) = decoded {
-                part.set(&mut plain, id_of(&decoded.json).into());
-            }
+        for (part, json) in self.decode(record).decoded() {
+            part.set(&mut plain, id_of(json).into());
         }
         match self.matchers.get(topic) {
             Some(matcher) => matcher.id(&plain),

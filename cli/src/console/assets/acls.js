@@ -1,6 +1,6 @@
 // The list of ACLs.
 import { get, live } from "./api.js";
-import { badge, currentParams, empty, filterBox, h, heading, name, pager, table } from "./dom.js";
+import { badge, currentParams, empty, filterBox, h, heading, name, notice, pager, table } from "./dom.js";
 
 const COLUMNS = [
   { title: "Principal", cell: (row) => name(row.principal) },
@@ -14,6 +14,12 @@ const COLUMNS = [
 export function acls() {
   const load = () => get("acls", { q: currentParams().q, page: currentParams().page });
   const nothing = () => empty(currentParams().q ? "No ACL matches." : "The cluster has no ACLs.");
-  const region = live(load, (data) => (data.total === "0" ? nothing() : [table("ACLs", COLUMNS, data.rows), pager(data)]));
-  return [heading(null, "ACLs"), h("div", { class: "toolbar" }, filterBox("Filter by principal or name", region)), region];
+  const toolbar = h("div", { class: "toolbar" });
+  const region = live(load, (data) => {
+    toolbar.hidden = Boolean(data.lacks_authorizer);
+    if (data.lacks_authorizer) return notice("info", "This cluster has no authorizer", "Every client that can connect may do everything. ACLs need authorizer.class.name.");
+    return data.total === "0" ? nothing() : [table("ACLs", COLUMNS, data.rows), pager(data)];
+  });
+  toolbar.append(filterBox("Filter by principal or name", region));
+  return [heading(null, "ACLs"), toolbar, region];
 }

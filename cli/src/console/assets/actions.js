@@ -1,5 +1,5 @@
 // Dialogs for what changes the cluster. The server decides which actions need a preview.
-import { failure, post, session, warnings } from "./api.js";
+import { failure, get, post, session, warnings } from "./api.js";
 import { checkbox, field, h, name, navigate, query, select, table } from "./dom.js";
 import { count, printable } from "./format.js";
 
@@ -180,19 +180,33 @@ export function changeConfig(kind, name, { config, value }) {
   });
 }
 
-export function produce(topic) {
+/** Returns the controls that choose the schemas. They start with the topic's own, because a key as text would not match an encoded one. */
+function schemaFields(schemas) {
+  const control = (part, label) => {
+    const name = `${part}_subject`;
+    if (schemas[part]?.is_file) return checkbox(`Encode the ${part} with its schema file`, { name, value: "file", checked: true });
+    return schemas[part] && field(label, input(name, { value: schemas[part].subject, placeholder: "None" }));
+  };
+  const hint = (schemas.key || schemas.value) && h("small", {}, "With a schema, write JSON. A subject can name a Protobuf message, as in orders-value#Order.");
+  return [h("div", { class: "encoding" }, control("key", "Key subject"), control("value", "Value subject"), hint), warnings(schemas)];
+}
+
+export async function produce(topic) {
+  const schemas = await get("subjects", { topic }).catch((error) => ({ warnings: [`The topic's schemas are unknown: ${error.message}`] }));
+  // The button may have been pressed twice meanwhile.
+  if (document.querySelector("dialog")) return;
   const header = (line) => {
     const at = line.indexOf("=");
     if (at < 1) throw new Error(`Write the header "${line}" as NAME=VALUE.`);
     return { name: line.slice(0, at), value: line.slice(at + 1) };
   };
-  const params = ({ partition, key, value, headers, encoding }) => {
+  const params = ({ partition, key, value, headers, encoding, key_subject, value_subject }) => {
     const content = { text: { value }, base64: { value_base64: value.trim() }, tombstone: { value: null } }[encoding];
     const record = { key: key || null, ...content, headers: headers.split("\n").filter(Boolean).map(header) };
-    return { topic, partition, record: JSON.stringify(record) };
+    return { topic, partition, record: JSON.stringify(record), key_subject, value_subject: encoding === "text" ? value_subject : null };
   };
   const hashHint = "The hash is the Java producer's. For a key from librdkafka, enter the partition that holds it, or a tombstone deletes nothing.";
-  const encodings = [["text", "Text or JSON, as written"], ["base64", "Binary, written as base64"], ["tombstone", "Tombstone (null)"]];
+  const encodings = [["text", "Text or JSON"], ["base64", "Binary, written as base64"], ["tombstone", "Tombstone (null)"]];
   ask({
     title: "Produce a record",
     route: "produce",
@@ -200,7 +214,8 @@ export function produce(topic) {
     fields: [
       field("Key", input("key", { placeholder: "No key" })),
       field("Value", textarea("value", 5)),
-      field("Format", select({ name: "encoding" }, encodings), "No schema is applied. Use `highwater produce` for a topic that has one."),
+      field("Format", select({ name: "encoding" }, encodings)),
+      schemaFields(schemas),
       field("Headers", textarea("headers", 2), "One NAME=VALUE on each line."),
       field("Partition", input("partition", { type: "number", min: 0, placeholder: "By the key's hash" }), hashHint),
     ],

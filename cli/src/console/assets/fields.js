@@ -1,6 +1,7 @@
 // Shows the key, the value or a header of a record, in the form that the user has chosen.
 import { badge, h, name } from "./dom.js";
-import { hex, hexDump, indentJson, printable } from "./format.js";
+import { hex, hexDump, printable } from "./format.js";
+import { jsonView } from "./json.js";
 
 const PREVIEW_CHARACTERS = 200;
 const CONTROLS = /[\0-\x08\x0e-\x1f]/;
@@ -56,5 +57,5 @@ export function full(object, key, form) {
   const { text, binary } = read(object, key, form);
   if (binary != null) return h("pre", { class: "dump" }, hexDump(binary));
   if (text == null) return h("p", { class: "muted" }, "null");
-  return h("pre", {}, printable((form ? null : indentJson(text)) ?? text, "\n\t"));
+  return (form ? null : jsonView(text)) ?? h("pre", {}, printable(text, "\n\t"));
 }

@@ -3,9 +3,6 @@
 // Control characters, and those that reorder the text around them or are invisible.
 const UNPRINTABLE = /[\0-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
 
-// Deeper JSON is indented no further, so that a hostile record cannot grow quadratically.
-const MAX_INDENT = 20;
-
 /** Escapes the characters with which a name could pass for another. Those in `kept` stay. */
 export function printable(text, kept = "") {
   return text.replace(UNPRINTABLE, (c) => (kept.includes(c) ? c : `\\u{${c.codePointAt(0).toString(16)}}`));
@@ -45,25 +42,6 @@ export function duration(ms) {
 export function time(ms) {
   const date = new Date(Number(ms));
   return Number(ms) < 0 || Number.isNaN(date.getTime()) ? String(ms) : date.toISOString();
-}
-
-/** Returns indented JSON, or null if `text` is no object or array. Only white space changes, so numbers and keys stay as written. */
-export function indentJson(text) {
-  try {
-    if (!/^\s*[[{]/.test(text)) return null;
-    JSON.parse(text);
-  } catch {
-    return null;
-  }
-  let depth = 0;
-  const newline = () => "\n" + "  ".repeat(Math.min(depth, MAX_INDENT));
-  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token === "{" || token === "[") depth += 1;
-    if (token === "}" || token === "]") depth -= 1;
-    if (token === "{" || token === "[" || token === ",") return token + newline();
-    if (token === "}" || token === "]") return newline() + token;
-    return token === ":" ? ": " : token.trim();
-  });
 }
 
 export function hex(binary) {

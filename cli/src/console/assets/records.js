@@ -1,7 +1,7 @@
 // Browses, follows and searches the records of a topic.
 import { actionButton, produceAgain, toast } from "./actions.js";
 import { failure, get, post, repeat, warnings } from "./api.js";
-import { badge, currentParams, empty, field, h, link, navigate, notice, query, select } from "./dom.js";
+import { badge, currentParams, empty, field, h, link, name, navigate, notice, query, select } from "./dom.js";
 import { FORMS, full, read, short } from "./fields.js";
 import { bytes, count, hex, time } from "./format.js";
 
@@ -38,7 +38,10 @@ function content(topic, record, isSingle) {
   const { keys, values } = currentParams();
   const button = (label, act) => h("button", { class: "small", onclick: () => act(topic, record).catch((error) => toast(error.message)) }, label);
   const header = (one) => h("tr", {}, h("th", { scope: "row" }, short(one, "name")), h("td", {}, full(one, "value")));
-  const format = (part) => record[`${part}_format`] && [" ", badge("", record[`${part}_format`])];
+  const format = (part) => {
+    const id = record[`${part}_schema_id`] ?? record[`${part}_schema_guid`];
+    return [record[`${part}_format`], record[`${part}_type`], id && `schema ${id}`].filter(Boolean).map((text) => [" ", badge("", name(text))]);
+  };
   const reason = (part) => record[`${part}_error`] && notice("warn", `The ${part} cannot be decoded`, record[`${part}_error`]);
   const shortened = isSingle ? "Only the first MiB is shown. `highwater consume` prints all of it." : "This record is shortened here.";
   return h(
@@ -71,7 +74,7 @@ function entry(topic, record, isSingle = false) {
     h("span", { class: "position" }, `${record.partition} @ ${record.offset}`),
     h("span", { class: "muted" }, time(record.timestamp)),
     h("span", { class: "key" }, short(record, "key", h("span", { class: "muted" }, "no key"), keys)),
-    h("span", { class: "value" }, short(record, "value", badge("warn", "tombstone"), values)),
+    h("span", { class: "value" }, record.value_type && !values && [badge("", name(record.value_type.split(".").at(-1))), " "], short(record, "value", badge("warn", "tombstone"), values)),
   );
   const details = h("details", { class: "record", open: isSingle }, summary);
   details.addEventListener("toggle", () => details.append(content(topic, record, isSingle)), { once: true });
@@ -90,6 +93,7 @@ function controls(params) {
     "form",
     { class: "toolbar search", onsubmit },
     field("Contains", h("input", { type: "search", name: "search", value: params.search, placeholder: "Text in a key, value or header" })),
+    field("Where", h("input", { type: "search", name: "where", value: params.where, placeholder: "A field, as in customer.id = 7" })),
     field("From", h("input", from)),
     field("Partition", h("input", { type: "number", min: 0, name: "partition", value: params.partition, placeholder: "All" })),
     field("Read at most", select({ name: "budget" }, BUDGETS, params.budget ?? "16MiB")),
@@ -110,17 +114,18 @@ function uncommitted({ offsets_uncommitted: offsets }) {
   return offsets === "0" ? "" : `The last ${count(offsets)} offsets are hidden until an open transaction ends.`;
 }
 
-function follow({ name: topic, partition, search, budget }) {
+function follow({ name: topic, partition, search, where, budget }) {
+  const isSearch = Boolean(search || where);
   const [[element, list], status] = [recordList(), h("div", { role: "status" }, "Loading…")];
   let [cursor, hasSkipped] = [null, false];
   repeat(element, FOLLOW_MS, async () => {
     try {
-      const data = await post("records", { topic, partition, search, budget, cursor, from: cursor || search ? "end" : null });
+      const data = await post("records", { topic, partition, search, where, budget, cursor, from: cursor || isSearch ? "end" : null });
       [cursor, hasSkipped] = [data.cursor, hasSkipped || data.has_skipped];
       list.prepend(...data.records.map((record) => entry(topic, record)).reverse());
       [...list.children].slice(MAX_SHOWN).forEach((old) => old.remove());
       const skipped = hasSkipped && " Records arrive faster than this page shows them, so some are left out.";
-      const behind = search && data.offsets_left > 0 && ` The search is ${count(data.offsets_left)} offsets behind.`;
+      const behind = isSearch && data.offsets_left > 0 && ` The search is ${count(data.offsets_left)} offsets behind.`;
       status.replaceChildren(h("p", { class: "muted" }, "Following, newest first.", skipped, behind, ` ${uncommitted(data)}`), warnings(data));
     } catch (error) {
       status.replaceChildren(failure(error));
@@ -129,19 +134,19 @@ function follow({ name: topic, partition, search, budget }) {
   return [status, element];
 }
 
-function browse({ name: topic, partition, search, budget, from }) {
+function browse({ name: topic, partition, search, where, budget, from }) {
   const [[element, list], status] = [recordList(), h("div", { role: "status" })];
-  const isNewest = !from;
+  const [isNewest, isSearch] = [!from, Boolean(search || where)];
   const scanned = { bytes: 0n, records: 0n };
   const summary = (data) => {
     const shown = list.children.length;
     const hidden = uncommitted(data);
     const isDone = data.offsets_left === "0";
-    if (isNewest && isDone && !shown && !search && !data.warnings.length) return empty("There are no records.", hidden || "Follow the topic to see new ones.");
+    if (isNewest && isDone && !shown && !isSearch && !data.warnings.length) return empty("There are no records.", hidden || "Follow the topic to see new ones.");
     const left = `${count(data.offsets_left)} offsets are left.`;
     const older = `Newest first. ${isDone ? "This is the start of the log." : left} ${hidden}`;
     const end = isNewest ? older : isDone ? hidden || "This is the end of the log." : left;
-    const searched = search ? `Searched ${count(scanned.records)} records, ${bytes(scanned.bytes)}.` : "";
+    const searched = isSearch ? `Searched ${count(scanned.records)} records, ${bytes(scanned.bytes)}.` : "";
     return h("p", { class: "muted" }, `Records shown: ${shown}. ${searched} ${STOPS[data.stopped] ?? ""} ${end}`);
   };
   const more = h("button", { hidden: true });
@@ -149,14 +154,14 @@ function browse({ name: topic, partition, search, budget, from }) {
     more.onclick = null;
     status.replaceChildren(h("p", { class: "muted", "aria-busy": "true" }, "Reading…"));
     try {
-      const data = await post(isNewest ? "older-records" : "records", { topic, partition, search, budget, cursor, from: from || null });
+      const data = await post(isNewest ? "older-records" : "records", { topic, partition, search, where, budget, cursor, from: from || null });
       const entries = data.records.map((record) => entry(topic, record));
       list.append(...(isNewest ? entries.reverse() : entries));
       while (list.children.length > MAX_SHOWN) list.firstChild.remove();
       scanned.bytes += BigInt(data.scanned_bytes);
       scanned.records += BigInt(data.scanned_records);
       status.replaceChildren(summary(data), warnings(data));
-      Object.assign(more, { hidden: data.offsets_left === "0", textContent: search ? "Search further" : isNewest ? "Show older" : "Show more" });
+      Object.assign(more, { hidden: data.offsets_left === "0", textContent: isSearch ? "Search further" : isNewest ? "Show older" : "Show more" });
       cursor = data.cursor;
     } catch (error) {
       status.replaceChildren(failure(error));

@@ -96,10 +96,10 @@ impl<T> Scan<'_, T> {
             timestamp: None,
         };
         // A single batch is always read whole, so that every request makes progress.
-        let max_bytes = match (size, self.needle) {
+        let max_bytes = match (size, self.is_search()) {
             (1, _) => 1,
-            (_, None) => BROWSE_FETCH_BYTES,
-            (_, Some(_)) => self.window_bytes(),
+            (_, false) => BROWSE_FETCH_BYTES,
+            (_, true) => self.window_bytes(),
         };
         while next < range.end {
             if self.bytes >= self.budget || clock::mono() >= deadline {

@@ -60,6 +60,22 @@ impl Unfinished {
     }
 }
 
+/// Returns a copy of a record that shares no memory with its batch.
+pub(crate) fn detach(record: &Record) -> Record {
+    let mut copy = record.clone();
+    let headers = copy
+        .headers
+        .iter_mut()
+        .flat_map(|header| [Some(&mut header.name), header.value.as_mut()]);
+    for bytes in headers
+        .chain([copy.key.as_mut(), copy.value.as_mut()])
+        .flatten()
+    {
+        *bytes = bytes.to_vec().into();
+    }
+    copy
+}
+
 /// Returns the oldest `count` jobs, and whether all partitions were read. A batch may decompress to `max_batch_bytes`.
 ///
 /// Only the result of `keep` stays in memory, because a record holds on to its whole batch.

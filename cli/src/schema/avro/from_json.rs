@@ -4,22 +4,19 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, HashMap};
 use std::str::FromStr;
 
-use apache_avro::schema::{NamesRef, RecordSchema, UnionSchema};
+use apache_avro::schema::{RecordSchema, UnionSchema};
 use apache_avro::types::Value;
 use apache_avro::{Decimal, Schema};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::value::RawValue;
 
-use super::{DEFAULT, is_ambiguous, resolve, type_name};
+use super::document::DEFAULT;
+use super::{Names, is_ambiguous, resolve, type_name};
 use crate::schema::{check_depth, check_size, decimal};
 use crate::text;
 
-pub(super) fn read(
-    names: &NamesRef<'_>,
-    schema: &Schema,
-    json: &RawValue,
-) -> Result<Value, String> {
+pub(super) fn read(names: &Names, schema: &Schema, json: &RawValue) -> Result<Value, String> {
     let reader = Reader {
         names,
         used_bytes: &Cell::new(0),
@@ -31,7 +28,7 @@ pub(super) fn read(
 
 #[derive(Clone, Copy)]
 struct Reader<'a> {
-    names: &'a NamesRef<'a>,
+    names: &'a Names,
     /// Nested defaults can make a value much larger than its JSON.
     used_bytes: &'a Cell<usize>,
     depth: usize,
