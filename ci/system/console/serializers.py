@@ -12,7 +12,7 @@ from confluent_kafka.schema_registry.common.protobuf import decimal_to_protobuf
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format  # type: ignore[import-untyped]
+from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format
 
 PRICE = decimal.Decimal("-12345678901234567890.05")
 COMMON = {"id": 2**63 - 1, "customer": {"name": "Zoë <b>"}, "ratio": 0.1 + 0.2}

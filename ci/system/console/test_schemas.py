@@ -1,24 +1,19 @@
 """Avro, Protobuf and JSON Schema between Confluent's serializers, the sandbox's registry, the commands and the console."""
 import base64
-import contextlib
-import http.server
-import json
 import pathlib
 import ssl
-import subprocess
-import threading
 
 import pytest
 from playwright.sync_api import expect
 
-from support.cache import python
 from support.cli import Cli
 from support.console import Console, serve, visit
 from support.node import HOST
 from support.pki import PASSWORD, Authority
-from support.run import Failed
+from support.run import ROOT, Failed
+from system.schemas.registries import mock_registry, register, run_serializers, start_sandbox
 
-PACKAGES = ["confluent-kafka[avro,json,protobuf]==2.16.1", "fastavro==1.15.0", "jsonschema==4.26.0", "protobuf==7.37.1"]
+SCREENSHOTS = ROOT / "target" / "console-schemas"
 PRICE = "-12345678901234567890.05"
 COMMON = {"id": 2**63 - 1, "customer": {"name": "Zoë <b>"}, "ratio": 0.1 + 0.2}
 EXPECTED = {
@@ -29,48 +24,19 @@ EXPECTED = {
 
 
 def serializers(action, sandbox):
-    script = pathlib.Path(__file__).with_name("serializers.py")
-    subprocess.run([python(PACKAGES), script, action, sandbox["bootstrap"], sandbox["registry"]], check=True, timeout=120, env={})
+    run_serializers(pathlib.Path(__file__).with_name("serializers.py"), action, sandbox["bootstrap"], sandbox["registry"])
 
 
 @pytest.fixture(scope="module")
 def sandbox(binary):
-    command = [binary, "sandbox", "--nodes=1", f"--console={HOST}:0", "--set=auto.create.topics.enable=true", "--output=json"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
-        try:
-            addresses = json.loads(process.stdout.readline())
-            serializers("write", addresses)
-            yield addresses
-        finally:
-            process.terminate()
+    with start_sandbox(binary) as addresses:
+        serializers("write", addresses)
+        yield addresses
 
 
 @pytest.fixture
 def cli(binary, sandbox, tmp_path):
     return Cli(binary, tmp_path, sandbox["bootstrap"])
-
-
-@contextlib.contextmanager
-def mock_registry(respond, tls=None):
-    """`respond` maps a request to a status and a body. Yields the URL."""
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            status, body = respond(self)
-            data = json.dumps(body).encode()
-            self.send_response(status)
-            self.send_header("Content-Length", str(len(data)))
-            self.send_header("Location", "/moved")
-            self.end_headers()
-            self.wfile.write(data)
-
-    with http.server.ThreadingHTTPServer((HOST, 0), Handler) as server:
-        if tls:
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield f"{'https' if tls else 'http'}://{HOST}:{server.server_port}"
-        finally:
-            server.shutdown()
 
 
 def test_the_commands_and_the_serializers_read_each_other(cli, sandbox):
@@ -98,6 +64,56 @@ def test_the_console_decodes_searches_and_explains(browser, cli, sandbox):
         page.goto("/topic?name=mixed&partition=0&offset=0")
         expect(page.get_by_text("schema 999: the registry has no")).to_be_visible()
         expect(page.locator(".dump")).to_contain_text("03 e7 ff")
+
+
+def screenshot(page, name):
+    page.screenshot(path=SCREENSHOTS / f"{name}.png", full_page=True)
+
+
+def test_the_console_filters_by_field_and_folds_json(browser, sandbox):
+    with visit(browser, Console(sandbox["console"])) as page:
+        page.goto("/topic?name=protobuf")
+        for condition, count in ("id = 9223372036854775806", 0), ("customer.nme = x", 0), ('customer.name = "Zoë <b>"', 2):
+            page.get_by_label("Where").fill(condition)
+            page.get_by_label("Where").press("Enter")
+            expect(page.get_by_text(f"Records shown: {count}. Searched 2 records")).to_be_visible()
+            expect(page.get_by_text("has a field customer.nme")).to_have_count(int("nme" in condition))
+        page.locator(".record summary").first.click()
+        expect(page.locator(".record h3 .badge")).to_contain_text(["Protobuf", "shop.Events.Order", "schema"])
+        name, ratio = page.locator(".json .string", has_text="Zoë <b>"), page.locator(".json .numeric").first
+        expect(name).not_to_have_css("color", ratio.evaluate("element => getComputedStyle(element).color"))
+        page.get_by_role("button", name="Fold").nth(1).click()
+        expect(name).to_be_hidden()
+        expect(ratio).to_be_visible()
+        screenshot(page, "filter")
+        page.goto("/topic?name=protobuf&where=id")
+        expect(page.get_by_role("alert")).to_contain_text("write one condition")
+
+
+def test_the_console_produces_with_a_schema_and_decodes_jobs(browser, cli, sandbox):
+    cli.run("queues create tasks")
+    register(sandbox, "tasks-key", "long")
+    register(sandbox, "tasks-value", {"type": "record", "name": "Task", "fields": [{"name": "n", "type": "int"}]})
+    with visit(browser, Console(sandbox["console"])) as page:
+        page.goto("/topic?name=tasks")
+        page.get_by_role("button", name="Produce", exact=True).click()
+        dialog = page.get_by_role("dialog")
+        expect(dialog.get_by_label("Key subject")).to_have_value("tasks-key")
+        dialog.get_by_label("Key", exact=True).fill("7")
+        dialog.get_by_label("Value", exact=True).fill('{"n": 1}')
+        screenshot(page, "produce")
+        dialog.get_by_role("button", name="Produce").click()
+        expect(page.locator(".record .value")).to_have_text('Task {"n":1}')
+        page.goto("/queue?name=tasks&tab=jobs")
+        expect(page.get_by_role("table", name="Jobs").locator("td")).to_contain_text(["7", '{"n":1}'])
+        screenshot(page, "jobs")
+        page.goto("/acls")
+        expect(page.get_by_text("This cluster has no authorizer")).to_be_visible()
+        expect(page.get_by_role("alert")).to_have_count(0)
+    rejected = Console(sandbox["console"]).post("produce", topic="tasks", record='{"value": "{}"}', value_subject="tasks-value")
+    assert rejected.status == 400 and "n: the field is missing" in str(rejected.json)
+    [record] = cli.json("consume tasks")
+    assert (record["key"][5:], record["value"][5:]) == ("\x0e", "\x02")
 
 
 def test_schema_files(binary, cli, tmp_path):
