@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from support.cache import apt, conda_program
 from support.node import eventually
 from support.run import Failed
-from system.deployment.containers import Machine, attempt, background, run
+from system.deployment.containers import SUBNET, Machine, attempt, background, run
 
 # The name that `docker build -t highwater` gives. Two of Testcontainers' modules take the tag for Confluent's version.
 TAGS = ["docker.io/library/highwater:latest", "docker.io/library/highwater:8.0.0"]
@@ -77,8 +77,9 @@ class Podman:
 @contextlib.contextmanager
 def engine(machine: Machine, directory: pathlib.Path) -> Iterator[Podman]:
     podman = Podman(directory)
-    # Podman's DNS server forwards unknown names to the machine's.
-    (directory / "resolv.conf").write_text("nameserver 127.0.0.1\n")
+    # Unknown names go to the machine's name server, so name the lane's bridge, which has none. Podman would replace a loopback
+    # address with public servers.
+    (directory / "resolv.conf").write_text(f"nameserver {SUBNET}.1\n")
     run("mount", "--bind", directory / "resolv.conf", "/etc/resolv.conf")
     podman("tag", podman("pull", "--quiet", f"oci-archive:{machine.archive}").strip(), *TAGS)
     with background(directory / "service.log", *podman.prefix, "podman", "system", "service", "--time=0", f"unix://{podman.socket}"):
