@@ -79,9 +79,8 @@ impl Call<'_> {
             }
         };
         let mut out = Out::new(Format::Text);
-        reach::run(tool(arguments, &mut out))
-            .and(out.flush())
-            .map_err(Failure::escaped)
+        let (result, flushed) = (reach::run(tool(arguments, &mut out)), out.flush());
+        result.and(flushed).map_err(Failure::escaped)
     }
 }
 

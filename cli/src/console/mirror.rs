@@ -31,7 +31,7 @@ pub(super) async fn describe(client: &mut Client, topic: &str) -> Option<Value> 
             .value
             .as_deref()
     };
-    let identity = config(SOURCE).or(config(WAY_BACK))?;
+    let identity = config(SOURCE).or_else(|| config(WAY_BACK))?;
     let source = match identity.strip_prefix(BACKUP_SOURCE) {
         Some(cut) => format!("backup {cut}"),
         None => format!(

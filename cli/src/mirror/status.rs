@@ -136,7 +136,7 @@ pub(super) async fn status(
             State::Independent => Some(NOT_A_MIRROR),
             state => state
                 .problem()
-                .or(topic.problem.as_ref().map(|one| one.text.as_str())),
+                .or_else(|| topic.problem.as_ref().map(|one| one.text.as_str())),
         };
         let row = |lag: Lag| {
             json!({

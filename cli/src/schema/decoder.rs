@@ -225,7 +225,7 @@ mod tests {
             assert!(members.get("value_schema_id").is_none_or(|id| id == 7));
             members
                 .get("value_type")
-                .or(members.get("value_error"))
+                .or_else(|| members.get("value_error"))
                 .unwrap()
                 .as_str()
                 .unwrap()

@@ -33,7 +33,7 @@ impl Protobuf {
         let exported = Vec::from_iter(root.public_dependencies());
         let file = match &exported[..] {
             [exported] if root.messages().len() == 0 => exported.clone(),
-            _ => root.clone(),
+            _ => root,
         };
         let package = file.package_name();
         let qualify = |name| {

@@ -228,9 +228,10 @@ impl Registry {
         subject: &str,
         version: Option<u32>,
     ) -> Result<(i32, Option<i64>, Schema), Error> {
-        let version = version.map_or("latest".to_owned(), |number| {
-            format!("{number}?deleted=true")
-        });
+        let version = version.map_or_else(
+            || "latest".to_owned(),
+            |number| format!("{number}?deleted=true"),
+        );
         let found = self.version(subject, &version)?;
         let id = found["id"].as_i64().and_then(|id| id.try_into().ok());
         Ok((

@@ -59,7 +59,9 @@ impl Capacity {
     pub fn choose(&self, source: Option<Durability>, overrides: Overrides) -> Durability {
         let source = source.unwrap_or(self.default);
         let wanted = source.replicas.max(self.default.replicas);
-        let replicas = overrides.replicas.unwrap_or(wanted.min(self.brokers));
+        let replicas = overrides
+            .replicas
+            .unwrap_or_else(|| wanted.min(self.brokers));
         // A capped topic stays writable with one broker down if its source was.
         let spare = i16::from(replicas < wanted && source.min_isr < source.replicas);
         let min_isr = source
@@ -111,7 +113,8 @@ impl Cluster {
         for brokers in (1..=i16::try_from(described.brokers.len()).unwrap_or(i16::MAX)).rev() {
             if let Some((_, configs)) = self.validate(missing_topic, brokers).await? {
                 let default = Durability {
-                    replicas: default.map_or(brokers.saturating_add(1), |(replicas, _)| replicas),
+                    replicas: default
+                        .map_or_else(|| brokers.saturating_add(1), |(replicas, _)| replicas),
                     min_isr: min_isr(configs.get(MIN_ISR).map(String::as_str)),
                 };
                 return Ok(Capacity { brokers, default });

@@ -78,6 +78,10 @@ impl Mirror {
     }
 
     /// Returns only if the copier is to copy group offsets.
+    #[expect(
+        clippy::needless_pass_by_ref_mut,
+        reason = "a future that shares the copier would not be Send"
+    )]
     pub(super) async fn idle_without_groups(&mut self) {
         if self.options.groups.is_none() {
             let problem = Cause::NotCopying.with("the copier runs with --no-groups");
@@ -139,7 +143,7 @@ impl Mirror {
             .pending
             .wait(&mut self.source, self.options.interval)
             .await?;
-        Ok(committed?.or(one.pending.problem()))
+        Ok(committed?.or_else(|| one.pending.problem()))
     }
 
     async fn begin_cut(&mut self, before: Survey) -> Result<Underway> {
@@ -211,9 +215,9 @@ impl Mirror {
                 .await;
             match &kept {
                 Ok(kept) if kept.iter().any(is_behind) => {
-                    result = result.and(Ok(Some(Cause::GroupInUse.with(format!(
+                    result = result.map(|_| Some(Cause::GroupInUse.with(format!(
                         "group {group} has members or offsets of its own in the destination; move it with `highwater mirror move-group`, or use --exclude-groups"
-                    )))));
+                    ))));
                 }
                 Ok(_) => {}
                 Err(error) if error.kind == Kind::Retriable => return Err(error.clone()),

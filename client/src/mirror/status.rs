@@ -196,7 +196,7 @@ impl Mirror {
                 let absent = (!note.is_current).then(|| absent.clone());
                 one.problem = note
                     .problem
-                    .or(absent.clone())
+                    .or_else(|| absent.clone())
                     .filter(|_| one.lag().records != Some(0));
                 if self.options.groups.is_some() {
                     one.offsets_time_ms = note.offsets_time_ms;

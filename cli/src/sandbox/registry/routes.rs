@@ -167,7 +167,7 @@ fn only_text(mut found: Value) -> Value {
 }
 
 fn effective_config(store: &Store, subject: &str) -> Value {
-    let config = store.configs.get(subject).or(store.configs.get(""));
+    let config = store.configs.get(subject).or_else(|| store.configs.get(""));
     config.cloned().unwrap_or_else(|| json!({LEVEL: "NONE"}))
 }
 

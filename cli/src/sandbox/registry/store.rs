@@ -189,7 +189,7 @@ impl Store {
     fn parse(&self, body: &Value) -> Outcome<Stored> {
         let text = body["schema"]
             .as_str()
-            .ok_or(invalid("the body must be JSON with the string \"schema\""))?;
+            .ok_or_else(|| invalid("the body must be JSON with the string \"schema\""))?;
         let format = body["schemaType"].as_str().unwrap_or("AVRO");
         let mut references = body["references"].as_array().cloned().unwrap_or_default();
         references.sort_by_key(|one| one["name"].to_string());
