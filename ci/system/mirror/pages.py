@@ -6,7 +6,7 @@ import urllib.request
 
 from support.node import HOST, eventually, steady_port
 from support.run import ROOT, say
-from system.mirror.rig import Rig, read, require
+from system.mirror.rig import Rig, kill, read, require
 
 
 def commands(page: str, language: str, ports: dict[str, int]) -> list[str]:
@@ -36,10 +36,16 @@ def run(rig: Rig) -> dict[str, object]:
     cli, link = rig.cli(node.address), f"--source {kafka.address}"
     ports = {"9092": node.port, "9192": kafka.port, "9405": steady_port()}
     moving, consumed = commands("docs/moving-from-kafka.md", "sh", ports), []
+    copiers: dict[str, subprocess.Popen[bytes]] = {}
     for command in moving:
         if command.endswith("# in its own terminal"):
-            rig.spawn("copier", ["env", f"HIGHWATER_BOOTSTRAP={node.address}", rig.binary, *command.partition("#")[0].split()[1:]])
+            words = command.partition("#")[0].split()[1:]
+            copiers[words[1]] = rig.spawn("copier", ["env", f"HIGHWATER_BOOTSTRAP={node.address}", rig.binary, *words])
             continue
+        if command.endswith("--finish"):
+            # The page says to stop this copier first, because it could fence the command.
+            eventually("the record is copied back", lambda: read(kafka.address, "orders") == read(node.address, "orders"), 60)
+            kill(copiers["back"])
         if command.endswith("# until the lag is 0"):
             rig.catch_up(cli, link)
             eventually("the lag metric", lambda: 'highwater_mirror_lag_records{topic="orders"} 0\n' in metrics(ports["9405"]))
