@@ -61,7 +61,7 @@ def random_value(rng: random.Random, schema: Any, types: dict[str, Any], depth: 
         return rng.randint(0, 3) if depth < 5 else 0
 
     if isinstance(schema, list):
-        branch = "null" if depth > 6 and "null" in schema else rng.choice(schema)
+        branch: Any = "null" if depth > 6 and "null" in schema else rng.choice(schema)
         name = branch["name"] if kind_of(branch) in NAMED else kind_of(branch)
         value, text = inner(branch)
         is_ambiguous = sum(kind_of(one) != "null" for one in schema) > 1

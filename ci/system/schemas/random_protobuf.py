@@ -1,5 +1,6 @@
 """Random Protobuf files, and random messages of any type."""
 import random
+from collections.abc import Sequence
 from typing import Any
 
 from google.protobuf import descriptor_pb2, duration_pb2, struct_pb2, timestamp_pb2, wrappers_pb2
@@ -9,13 +10,15 @@ from system.schemas.random_avro import TEXTS
 
 Field: Any = descriptor_pb2.FieldDescriptorProto
 INTEGERS = {
-    **dict.fromkeys((Field.TYPE_INT32, Field.TYPE_SINT32, Field.TYPE_SFIXED32), [0, 7, -1, 2**31 - 1, -2**31]),
-    **dict.fromkeys((Field.TYPE_INT64, Field.TYPE_SINT64, Field.TYPE_SFIXED64), [0, 7, -1, 2**63 - 1, -2**63]),
-    **dict.fromkeys((Field.TYPE_UINT32, Field.TYPE_FIXED32), [0, 7, 2**32 - 1]),
-    **dict.fromkeys((Field.TYPE_UINT64, Field.TYPE_FIXED64), [0, 7, 2**64 - 1]),
+    **dict.fromkeys((Field.TYPE_INT32, Field.TYPE_SINT32, Field.TYPE_SFIXED32), (0, 7, -1, 2**31 - 1, -2**31)),
+    **dict.fromkeys((Field.TYPE_INT64, Field.TYPE_SINT64, Field.TYPE_SFIXED64), (0, 7, -1, 2**63 - 1, -2**63)),
+    **dict.fromkeys((Field.TYPE_UINT32, Field.TYPE_FIXED32), (0, 7, 2**32 - 1)),
+    **dict.fromkeys((Field.TYPE_UINT64, Field.TYPE_FIXED64), (0, 7, 2**64 - 1)),
 }
-KEYS: dict[int, list[Any]] = {**INTEGERS, Field.TYPE_BOOL: [False, True], Field.TYPE_STRING: TEXTS}
-SCALARS = KEYS | {Field.TYPE_FLOAT: [0, 0.1, float("inf")], Field.TYPE_DOUBLE: [0, 0.1 + 0.2, -1e300], Field.TYPE_BYTES: [b"", b"\xff\0"]}
+KEYS: dict[int, Sequence[Any]] = {**INTEGERS, Field.TYPE_BOOL: [False, True], Field.TYPE_STRING: TEXTS}
+SCALARS: dict[int, Sequence[Any]] = {
+    **KEYS, Field.TYPE_FLOAT: [0, 0.1, float("inf")], Field.TYPE_DOUBLE: [0, 0.1 + 0.2, -1e300], Field.TYPE_BYTES: [b"", b"\xff\0"],
+}
 IMPORTED = [one.DESCRIPTOR for one in (duration_pb2.Duration, struct_pb2.Struct, timestamp_pb2.Timestamp, wrappers_pb2.UInt64Value,
                                        datetime_pb2.DateTime, postal_address_pb2.PostalAddress)]
 DAY = dayofweek_pb2.DayOfWeek.DESCRIPTOR
@@ -74,7 +77,7 @@ def fill_randomly(rng: random.Random, message: Any, depth: int = 0) -> Any:
             message.Pack(wrappers_pb2.StringValue(value=rng.choice(TEXTS)))
         case _:
             for field in message.DESCRIPTOR.fields:
-                if not field.is_required and (rng.random() < 0.2 or field.message_type and depth > 2):
+                if not field.is_required and (rng.random() < 0.2 or (field.message_type and depth > 2)):
                     continue
                 value = getattr(message, field.name)
                 for _ in range(rng.randint(1, 3) if field.is_repeated else 1):

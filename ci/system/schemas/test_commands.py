@@ -14,7 +14,7 @@ def record(name, **fields):
 
 
 def store(cli, topic, *pairs):
-    lines = [{f"{part}_base64": base64.b64encode(data).decode() for part, data in zip(("key", "value"), pair, strict=True)} for pair in pairs]
+    lines = [{"key_base64": base64.b64encode(key).decode(), "value_base64": base64.b64encode(value).decode()} for key, value in pairs]
     cli.run(f"produce {topic} --input json", json.dumps(lines).encode())
 
 

@@ -28,8 +28,14 @@ def main() -> None:
     # In the order of delivery.
     tasks: list[concurrent.futures.Future[Message]] = []
     highest: dict[int, int] = {}
+
+    def on_revoke(*_: object) -> None:
+        concurrent.futures.wait(tasks)
+        tasks.clear()
+        highest.clear()
+
     with open_consumer(given.bootstrap, "billing") as consumer, concurrent.futures.ThreadPoolExecutor(8) as pool:
-        consumer.subscribe(["orders"], on_revoke=lambda *_: (concurrent.futures.wait(tasks), tasks.clear(), highest.clear()))
+        consumer.subscribe(["orders"], on_revoke=on_revoke)
         while not stop.is_set():
             orders = [order for order in consumer.consume(50, 0.02) if not order.error()]
             tasks += [pool.submit(bill, order) for order in orders]
