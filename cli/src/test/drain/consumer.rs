@@ -149,7 +149,7 @@ impl Run<'_> {
                 }
                 _ if !is_committed
                     && !seen.is_revived
-                    && clock::mono() > last_change + self.options.timeout / 3 =>
+                    && clock::mono() > last_change + self.revival_wait() =>
                 {
                     self.restart_consumer(&mut seen).await?;
                     seen.is_revived = true;
@@ -171,6 +171,11 @@ impl Run<'_> {
                 _ => self.show_wait(&mut shown, &state),
             }
         }
+    }
+
+    /// Returns how long a program may commit nothing before it is restarted. It must first have the time to count as holding offsets back.
+    fn revival_wait(&self) -> Duration {
+        (self.options.timeout / 3).max(2 * self.quiet_time())
     }
 
     /// Returns true if a consumer fetches, and every instance has recently sent a request.

@@ -325,9 +325,12 @@ impl Judge<'_> {
                 .values()
                 .filter_map(|offsets| offsets.get(partition));
             // Some clients fetch offsets even for a topic from which they only restore state.
-            let is_state = id
-                .as_ref()
-                .is_some_and(|id| !inputs.contains(id) && finding.id.as_ref() != Some(id))
+            let is_unrelated = match id {
+                Some(id) => !inputs.contains(id) && finding.id.as_ref() != Some(id),
+                // Kafka Streams, Quix Streams and Faust all name their state's topics so.
+                None => partition.0.contains("changelog"),
+            };
+            let is_state = is_unrelated
                 && state
                     .application
                     .committed()
