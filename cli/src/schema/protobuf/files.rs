@@ -127,7 +127,12 @@ fn remove_options(file: &mut FileDescriptorProto) {
             !(field.extendee().contains("protobuf.") && field.extendee().ends_with("Options"))
         });
         for options in fields.iter_mut().filter_map(|field| field.options.as_mut()) {
+            // The library decides the encoding before it interprets options.
             keep(&mut options.uninterpreted_option, "packed");
+            let given = options.uninterpreted_option.drain(..).next_back();
+            options.packed = given
+                .map(|one| one.identifier_value() == "true")
+                .or(options.packed);
         }
     }
     fn from_types(messages: &mut [DescriptorProto], enums: &mut [EnumDescriptorProto]) {
