@@ -1,7 +1,12 @@
 """What was acknowledged is there after a restart, in order and once; ids and ends too."""
+import pathlib
+import re
+
 import pytest
 from librdkafka import consume, create, produce, producer, watermarks
 from test_topics import topic_id
+
+from support.node import eventually
 
 
 @pytest.mark.parametrize("how", ["stop", "kill"])
@@ -54,3 +59,18 @@ def test_a_start_without_a_clean_stop_is_as_good_as_one(nodes, topic):
         node.kill()
         node.start()
     assert watermarks(node, topic) == (0, 10)
+
+
+def test_a_start_after_a_crash_rewrites_no_durable_record(nodes, topic):
+    node, values = nodes(), [bytes(500_000)] * 20
+    create(node, topic)
+    # The first batch of a leader epoch gets a checkpoint, which must not cover the others.
+    produce(node, topic, [b"first"], acks="all")
+    produce(node, topic, values, acks="all")
+    committed = node.data / f"{topic}-0" / "highwater.committed"
+    eventually("the commit point is stored", lambda: committed.exists() and int.from_bytes(committed.read_bytes()[4:]) == 21)
+    node.kill()
+    node.start()
+    assert watermarks(node, topic) == (0, 21)
+    written = re.search(r"^wchar: (\d+)", pathlib.Path(f"/proc/{node.process.pid}/io").read_text(), re.M)[1]
+    assert int(written) < 2_000_000

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use highwater_core::api::Client;
 use highwater_core::live::{Body, Command, Effect, Event, MetaEvent, Record, Reply, Response};
-use highwater_core::records::build::Producer;
+use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::recovery::{Recovery, SegmentFile, Step};
 use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -22,7 +22,7 @@ use highwater_core::{
     SegmentOp, TimerId,
 };
 
-use crate::alone::{Alone, by, create, delete, one_batch, one_record, read_back};
+use crate::alone::{Alone, by, create, delete, one_batch, one_record, produce_of, read_back};
 
 /// Produces one record: the error code of the answer.
 fn produce(alone: &mut Alone) -> i16 {
@@ -217,6 +217,42 @@ fn what_checkpoints_take_grows_no_faster_than_the_log() {
     };
     let (first, second) = (take(), take());
     assert!(first > 0 && second < 2 * first, "{first}, then {second}");
+}
+
+/// Produces a record of 5,000 bytes to each topic, and returns the number of checkpoints that the next sweep takes.
+fn checkpoints_of_sweep(alone: &mut Alone, topics: &[(&str, i32)]) -> usize {
+    let record = NewRecord {
+        value: Some(vec![0; 5000].into()),
+        ..NewRecord::default()
+    };
+    for topic in topics {
+        alone.send(9, produce_of(record.clone(), -1, 1000, &[*topic]));
+    }
+    alone.diary = Some(Vec::new());
+    alone.fire(TimerId::Compaction);
+    let effects = alone.diary.take().unwrap_or_default().into_iter();
+    effects
+        .filter(|effect| matches!(effect, Effect::Segment(_, SegmentOp::Checkpoint(_))))
+        .count()
+}
+
+#[test]
+fn a_log_gets_a_checkpoint_once_it_is_idle() {
+    let mut alone = Alone::with(|config| config.checkpoint_bytes = 1 << 16);
+    let busy = [(); 3].map(|()| checkpoints_of_sweep(&mut alone, &[("t", 0)]));
+    let idle = [(); 3].map(|()| checkpoints_of_sweep(&mut alone, &[]));
+    assert_eq!((busy, idle), ([0, 0, 0], [1, 0, 0]));
+}
+
+#[test]
+fn busy_logs_get_checkpoints_once_the_node_has_too_much_to_recover() {
+    let mut alone = Alone::with(|config| config.checkpoint_bytes = 12_000);
+    alone.create_topic("many", 100, 1);
+    let partitions = Vec::from_iter((0..100).map(|number| ("many", number)));
+    assert_eq!(
+        [(); 3].map(|()| checkpoints_of_sweep(&mut alone, &partitions)),
+        [0, 100, 0]
+    );
 }
 
 #[test]

@@ -212,7 +212,7 @@ async fn remove_strays(folder: &Path, transactions: &Transactions) -> io::Result
 }
 
 /// Brings the files to the state that was recovered: what lies above is cut off, what follows removed, and the rest
-/// on stable storage. With `rewrite_piece`, what no checkpoint vouches for is written once more, because a sync does nothing for
+/// on stable storage. With `rewrite_piece`, what is not known to be durable is written once more, because a sync does nothing for
 /// pages that an earlier sync failed on.
 async fn settle(
     folder: &Path,
@@ -242,7 +242,8 @@ async fn settle(
     for segment in recovered.segments.iter() {
         let file = files.iter().find(|file| file.id == segment.id());
         if let Some(file) = file.filter(|file| file.id >= from.0) {
-            let start = if file.id == from.0 { from.1 } else { 0 };
+            let vouched = if file.id == from.0 { from.1 } else { 0 };
+            let start = vouched.max(durable_bytes(segment, recovered.committed));
             let path = folder.join(file.id.to_string());
             works.push(settle_file(
                 path,
@@ -255,6 +256,17 @@ async fn settle(
     }
     in_parallel(works).await?;
     disk::sync_dir(folder).await
+}
+
+/// Returns how many of a segment's bytes are known to lie below `committed`, which is recorded only after their fsync.
+fn durable_bytes(segment: &Segment, committed: Offset) -> u64 {
+    if segment.end <= committed {
+        return segment.size;
+    }
+    let below = segment
+        .index()
+        .take_while(|entry| entry.offset <= committed);
+    below.last().map_or(0, |entry| entry.position)
 }
 
 async fn settle_file(

@@ -4,6 +4,7 @@
 //! part. It also names the log's segments, so the file of a removed segment may be deleted only after the next checkpoint.
 
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use super::files::LogFiles;
 use crate::checkpoint::Checkpoint;
@@ -11,16 +12,34 @@ use crate::effect::SegmentOp;
 use crate::ids::{Epoch, Offset, SegmentId};
 use crate::log::{Log, Placement};
 use crate::mutant;
+use crate::replica::partition::Partition;
+use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
 
 /// A checkpoint lists all segments. For every this many segments, more must have changed before one is worth writing.
 const SEGMENTS_PER_STEP: usize = 64;
+
+/// A node's recovery reads about this many times `checkpoint_bytes` at most, apart from what is too little for a checkpoint.
+const LOGS_PER_NODE: u64 = 64;
+
+/// A log that has had no append between two sweeps is idle.
+const IDLE_SWEEPS: u8 = 2;
+
+/// The driver writes checkpoints one at a time, and before any commit point, so a sweep must leave it time for those.
+const CHECKPOINTS_PER_SWEEP: usize = 256;
+
+/// Recovery reads a page as fast as a checkpoint, so fewer bytes never call for one.
+const PAGE_BYTES: u64 = 4096;
 
 /// What has changed in a log since its last checkpoint.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(in crate::replica) struct Checkpoints {
     /// Bytes appended since the last checkpoint.
     appended_bytes: u64,
+    /// The sweeps since the last append, up to `IDLE_SWEEPS`.
+    sweeps: u8,
+    /// The log's end after a recovery that read records, until the next checkpoint.
+    recovered_end: Option<Offset>,
     /// The last checkpoint covers the whole log, so recovery need not read any of it.
     covers_log: bool,
     /// The first offset at which a segment was rolled that no checkpoint covers yet.
@@ -44,6 +63,10 @@ impl Checkpoints {
     /// Starts from a recovered log, whose checkpoint reaches `covered` and whose commit point is `committed`.
     pub(in crate::replica) fn on_opened(&mut self, log: &Log, committed: Offset, covered: Offset) {
         self.covers_log = covered == log.end();
+        let read_bytes = log.segments.bytes_between(covered, log.end(), u64::MAX);
+        if read_bytes >= PAGE_BYTES {
+            (self.appended_bytes, self.recovered_end) = (read_bytes, Some(log.end()));
+        }
         self.stored_start = None;
         self.covered_epoch = log.epochs.at(covered - 1).unwrap_or(0);
         self.unchecked_epoch = log.last_epoch().filter(|last| *last > self.covered_epoch);
@@ -63,6 +86,7 @@ impl Checkpoints {
     /// Records that the log was closed. Recovery will delete the files that no checkpoint names.
     pub(in crate::replica) fn on_closed(&mut self) {
         self.uncovered_roll = None;
+        self.recovered_end = None;
         self.stored_start = None;
         self.replaced.clear();
     }
@@ -76,6 +100,7 @@ impl Checkpoints {
     /// Records an append of `bytes`.
     pub(in crate::replica) fn on_append(&mut self, bytes: u32, placement: &Placement) {
         self.appended_bytes += u64::from(bytes);
+        self.sweeps = 0;
         self.covers_log = false;
         if placement.rolled {
             self.uncovered_roll.get_or_insert(placement.segment.base);
@@ -86,7 +111,15 @@ impl Checkpoints {
     pub(in crate::replica) fn on_taken(&mut self, covers_log: bool, epoch: Epoch) {
         self.covered_epoch = epoch;
         self.covers_log = covers_log;
-        self.appended_bytes = 0;
+        (self.appended_bytes, self.sweeps, self.recovered_end) = (0, 0, None);
+    }
+
+    /// Returns true if a checkpoint would spare recovery some 50 times its own size, and at least 1 MiB by default.
+    fn is_worth_writing_early(&self, turn: &Turn<'_>, log: &Log) -> bool {
+        let interval = turn.config.checkpoint_bytes;
+        self.appended_bytes >= PAGE_BYTES.max(interval / 64)
+            && self.appended_bytes
+                >= (interval / 256).saturating_mul(log.segments.iter().count() as u64)
     }
 
     /// Records that compaction replaced segments of a log that now has `segment_count`. Returns true if a checkpoint is due.
@@ -121,6 +154,7 @@ impl Checkpoints {
     /// - when `checkpoint_bytes` were appended since the last one;
     /// - when a rolled segment is safe, so that recovery never mistakes corruption in it for a torn write;
     /// - when it would reach into a new leader epoch, because no other checksum covers where an epoch starts;
+    /// - when what recovery has read is safe, if that is worth a checkpoint;
     /// - at a controlled shutdown, once the whole log is fsynced.
     fn is_due(&self, turn: &Turn<'_>, log: &Log, safe: Offset) -> bool {
         let interval = turn.config.checkpoint_bytes;
@@ -130,6 +164,8 @@ impl Checkpoints {
         let is_worth_writing = self.appended_bytes >= steps as u64 * (interval / 32);
         mutant!(CheckpointForEachSegment => is_worth_writing = true);
         is_final
+            || self.recovered_end.is_some_and(|end| safe >= end)
+                && self.is_worth_writing_early(turn, log)
             || log.epoch_of_checkpoint(safe) > self.covered_epoch
             || is_worth_writing && (is_roll_safe || self.appended_bytes >= interval)
     }
@@ -149,6 +185,33 @@ impl Checkpoints {
     }
 }
 
+/// Takes the checkpoints of idle logs. If the node's logs together have too much beyond their checkpoints, it takes the largest ones' too.
+pub(super) fn sweep(turn: &mut Turn<'_>, table: &mut ReplicaTable) {
+    let uncovered = |partition: &Partition| partition.checkpoints().appended_bytes;
+    let mut changed = table.select(|partition| uncovered(partition) >= PAGE_BYTES);
+    let total: u64 = changed
+        .iter()
+        .map(|id| uncovered(table.partition(*id)))
+        .sum();
+    let limit = turn.config.checkpoint_bytes.saturating_mul(LOGS_PER_NODE);
+    let share = limit / changed.len().max(1) as u64;
+    changed.sort_by_key(|id| Reverse(uncovered(table.partition(*id))));
+    let mut allowed = CHECKPOINTS_PER_SWEEP;
+    for id in changed {
+        let partition = table.partition_mut(id);
+        partition.update_checkpoints(|state| state.sweeps = IDLE_SWEEPS.min(state.sweeps + 1));
+        let (state, Some(log)) = (partition.checkpoints(), partition.log()) else {
+            continue;
+        };
+        let is_idle = state.sweeps == IDLE_SWEEPS && partition.safe() == log.end();
+        let is_large = total > limit && state.appended_bytes > share;
+        if allowed > 0 && (is_idle || is_large) && state.is_worth_writing_early(turn, log) {
+            allowed -= 1;
+            LogFiles::new(partition).take_due_checkpoint(turn);
+        }
+    }
+}
+
 impl LogFiles<'_> {
     /// Records a new commit point, deletes the segments that waited for it, and takes a checkpoint if one is due.
     pub(in crate::replica) fn maybe_checkpoint(&mut self, turn: &mut Turn<'_>) {
@@ -156,11 +219,21 @@ impl LogFiles<'_> {
             self.push(turn, SegmentOp::Mark(commit_point));
         }
         self.advance_log_start(turn);
-        let Some(log) = self.partition.log() else {
-            return;
-        };
-        let (safe, active) = (self.partition.safe(), log.segments.active().base);
-        if self.partition.checkpoints().is_due(turn, log, safe) && !self.awaits_epoch_check() {
+        let (state, safe) = (self.partition.checkpoints(), self.partition.safe());
+        if self
+            .partition
+            .log()
+            .is_some_and(|log| state.is_due(turn, log, safe))
+        {
+            self.take_due_checkpoint(turn);
+        }
+    }
+
+    fn take_due_checkpoint(&mut self, turn: &mut Turn<'_>) {
+        if let Some(log) = self.partition.log()
+            && !self.awaits_epoch_check()
+        {
+            let (safe, active) = (self.partition.safe(), log.segments.active().base);
             let uncovered_roll = (active > safe).then_some(active);
             (self.partition).update_checkpoints(|state| state.uncovered_roll = uncovered_roll);
             self.checkpoint(turn);

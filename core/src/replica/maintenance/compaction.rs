@@ -63,13 +63,14 @@ impl CompactionScheduler {
 }
 
 impl Maintenance {
-    /// Looks for a log to compact, and schedules the next check.
+    /// Looks for a log to compact and for checkpoints that are due, and schedules the next check.
     pub(in crate::replica) fn on_compaction_timer(
         &mut self,
         turn: &mut Turn<'_>,
         table: &mut ReplicaTable,
     ) {
         turn.arm(TimerId::Compaction, compaction_interval(turn));
+        super::checkpoints::sweep(turn, table);
         self.compaction.start_next(turn, table);
     }
 
