@@ -104,6 +104,20 @@ pub enum Effect {
         /// Recorded in the new directory.
         topic_id: Uuid,
     },
+    /// Opens a replica that a reassignment is adding. If the driver has created its directory for the same `epoch`, this is a
+    /// [`SegmentOp::Open`], and otherwise a [`SegmentOp::Refill`].
+    OpenAdded {
+        /// The log.
+        log: LogId,
+        /// The name of its directory.
+        folder: String,
+        /// Recorded in the directory.
+        topic_id: Uuid,
+        /// The leader epoch in which the reassignment began.
+        epoch: crate::ids::Epoch,
+        /// As for a `Refill`.
+        overruled: bool,
+    },
     /// Keeps the segments with records below this offset for an operator, before a later [`SegmentOp::Trim`] deletes them. Not answered.
     KeepSegments(LogId, Offset),
     /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Event::Scanned`, once; a crash loses the answer.

@@ -450,7 +450,8 @@ impl Rig {
                     }
                 }
                 Effect::Segment(log, SegmentOp::Open { folder, .. }) => self.open(log, folder),
-                Effect::Segment(log, SegmentOp::Refill { folder, .. }) => {
+                Effect::Segment(log, SegmentOp::Refill { folder, .. })
+                | Effect::OpenAdded { log, folder, .. } => {
                     self.disks.remove(&folder);
                     self.open(log, folder);
                 }

@@ -2,6 +2,7 @@
 //!
 //! `follower.replication.throttled.rate` limits what a broker receives, and `leader.replication.throttled.rate` what it sends. Each applies
 //! to every replica that a reassignment is adding, and to the partitions in the topic's `.throttled.replicas` of the same side.
+//! Highwater's own `catchup.replication.throttled.rate` limits what a broker receives for all its replicas outside the ISR.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -26,11 +27,28 @@ const LEADER: Keys = (
     "leader.replication.throttled.replicas",
 );
 
-/// One budget for all throttled replicas of this broker.
+const CATCH_UP_RATE: &str = "catchup.replication.throttled.rate";
+
+/// The bytes that were copied at one rate.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct Budget {
+    /// When they are within the rate, in microseconds of the monotonic clock.
+    paid_until: u64,
+}
+
+impl Budget {
+    fn pay(&mut self, now: Time, bytes: u64, rate: u64) -> u64 {
+        let until = self.paid_until.max(now.as_micros()) + bytes * 1_000_000 / rate.max(1);
+        self.paid_until = until.min(now.after(MAX_PAUSE).as_micros());
+        self.paid_until
+    }
+}
+
+/// What this broker's replicas may fetch. Each rate has its own budget, so that a paused move does not pause the other replicas.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Throttle {
-    /// When the bytes that were copied so far are within the rate, in microseconds of the monotonic clock.
-    paid_until: u64,
+    listed: Budget,
+    catch_up: Budget,
 }
 
 impl Throttle {
@@ -41,21 +59,27 @@ impl Throttle {
         partition: &Partition,
         bytes: u64,
     ) -> Option<Time> {
-        let rate = rate(turn, FOLLOWER, partition, turn.me()).filter(|_| bytes > 0)?;
-        Some(Time::from_micros(self.pay(turn.now.mono, bytes, rate)))
-    }
-
-    fn pay(&mut self, now: Time, bytes: u64, rate: u64) -> u64 {
-        let until = self.paid_until.max(now.as_micros()) + bytes * 1_000_000 / rate.max(1);
-        self.paid_until = until.min(now.after(MAX_PAUSE).as_micros());
-        self.paid_until
+        let (me, now) = (turn.me(), turn.now.mono);
+        let placed = turn.image.partition(partition.topic_id, partition.number)?;
+        if bytes == 0 || placed.isr.contains(&me) {
+            return None;
+        }
+        let listed =
+            rate(turn, FOLLOWER, partition, me).map(|rate| self.listed.pay(now, bytes, rate));
+        let catch_up = turn
+            .image
+            .dynamic_of_broker(me, CATCH_UP_RATE)
+            .and_then(|rate| rate.parse().ok());
+        listed
+            .max(catch_up.map(|rate| self.catch_up.pay(now, bytes, rate)))
+            .map(Time::from_micros)
     }
 }
 
 /// One budget for all throttled followers of this broker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct LeaderThrottle {
-    budget: Throttle,
+    budget: Budget,
     /// Each follower waits only for the bytes up to its own last response, so followers take turns.
     paused_until: BTreeMap<BrokerId, u64>,
 }

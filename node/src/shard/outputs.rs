@@ -13,6 +13,7 @@ use highwater_core::{Fault, Note, SegmentOp};
 use super::{Shard, now};
 use crate::config::properties;
 use crate::network::response::Answer;
+use crate::storage::Assignment;
 use crate::telemetry::events;
 
 /// An outbox up to this capacity is used again.
@@ -113,17 +114,30 @@ impl Shard {
             Effect::Segment(log, op) => {
                 match op {
                     SegmentOp::Remove { .. } => self.counts.on_log_removed(log),
-                    SegmentOp::Open { .. } | SegmentOp::Refill { .. } => {
-                        self.storage
-                            .history()
-                            .begin(self.node.image(), &self.own.bookmark.earlier);
-                        self.own.bookmark.advance(self.node.image());
-                    }
+                    SegmentOp::Open { .. } | SegmentOp::Refill { .. } => self.advance_bookmark(),
                     _ => {}
                 }
                 if let Some(event) = self.storage.segment(log, op) {
                     self.handle(CoreEvent::Log(log, event));
                 }
+            }
+            Effect::OpenAdded {
+                log,
+                folder,
+                topic_id,
+                epoch,
+                overruled,
+            } => {
+                self.advance_bookmark();
+                self.storage.open_added(
+                    log,
+                    folder,
+                    Assignment {
+                        topic_id,
+                        epoch,
+                        keeps_earlier: overruled,
+                    },
+                );
             }
             Effect::Scan(read, scan) => {
                 let check = self.storage.check_for(&scan.plan, &self.node);
@@ -240,5 +254,13 @@ impl Shard {
         self.policy
             .set_connection_rate(settings.max_connection_rate);
         self.own.guests.limit(settings.max_connections);
+    }
+
+    /// Records the position in the metadata at which a log is opened.
+    fn advance_bookmark(&mut self) {
+        self.storage
+            .history()
+            .begin(self.node.image(), &self.own.bookmark.earlier);
+        self.own.bookmark.advance(self.node.image());
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_core::LogId;
 use highwater_core::wire::Uuid;
 
+use super::assignment::Assignment;
 use super::table::Ticket;
 
 /// The number of logs that have left the backlog and are not open yet.
@@ -18,6 +19,8 @@ pub(super) struct Opening {
     pub(super) topic_id: Uuid,
     /// The directory existed when the node started.
     pub(super) was_found: bool,
+    /// Set for a replica that is being added.
+    pub(super) assignment: Option<Assignment>,
 }
 
 #[derive(Debug, Default)]
@@ -74,6 +77,7 @@ mod tests {
                 directory: String::new(),
                 topic_id: Uuid::default(),
                 was_found: false,
+                assignment: None,
             };
             backlog.push(id, opening);
         }

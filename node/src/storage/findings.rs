@@ -95,6 +95,11 @@ pub(super) async fn store_cause(directory: &Path, cause: Cause) -> io::Result<()
         .map(drop)
 }
 
+/// Removes the cause from the directory of a log that is not quarantined after all.
+pub(super) async fn remove_cause(directory: &Path) {
+    let _ = disk::remove_file(&directory.join(CAUSE)).await;
+}
+
 pub(super) async fn read_cause(directory: &Path) -> Option<Cause> {
     let bytes = disk::read_file(&directory.join(CAUSE)).await.ok()?;
     // A longer name may have been overwritten.

@@ -227,7 +227,9 @@ pub(super) async fn is_claimed(data: &Path, name: &str, topic_id: Uuid) -> io::R
 /// Returns true if a log's directory has nothing to recover. It needs no fsync either, because the log's first write has one.
 pub(super) async fn is_unused(directory: &Path) -> io::Result<bool> {
     let entries = disk::list(directory).await?;
-    Ok(entries.iter().all(|entry| entry.name == TOPIC_FILE))
+    Ok(entries
+        .iter()
+        .all(|entry| [TOPIC_FILE, super::assignment::FILE].contains(&&*entry.name)))
 }
 
 /// Makes sure that the folder exists and belongs to the topic; false if that cannot be told, or if it was there and is gone. One that

@@ -2,7 +2,7 @@
 //!
 //! | State | Appends | Event | Next state | The core is told |
 //! | --- | --- | --- | --- | --- |
-//! | Closed | Dropped | `Open`, `Refill` | Opening | |
+//! | Closed | Dropped | `Open`, `OpenAdded`, `Refill` | Opening | |
 //! | Opening | Dropped | Recovery succeeds | Accepting | `Opened` |
 //! | | | ENOSPC or EMFILE | Opening, which retries | `Unwritten`, once |
 //! | | | Recovery fails | Closed | `Failed` |
@@ -30,12 +30,19 @@ use highwater_core::{Cut, Fault, Lack, LogEvent, LogId};
 use super::blocked_tail::{self, TailAttempt};
 use super::recover::OpenedFolder;
 use super::table::{Phase, Ticket, Truncation};
-use super::{Outcome, Storage, lack};
+use super::{Assignment, Outcome, Storage, lack};
 
 impl Storage {
     pub(super) fn open(&mut self, id: LogId, directory: String, topic_id: Uuid) {
         let ticket = self.logs.set_opening(id);
-        self.opener.open(id, ticket, directory, topic_id);
+        self.opener.open(id, ticket, directory, topic_id, None);
+    }
+
+    /// Opens a replica that is being added. A directory that was not created for this assignment is quarantined first.
+    pub(crate) fn open_added(&mut self, id: LogId, directory: String, assignment: Assignment) {
+        let ticket = self.logs.set_opening(id);
+        self.opener
+            .open(id, ticket, directory, assignment.topic_id, Some(assignment));
     }
 
     /// Quarantines a log's directory, and opens an empty log in its place.

@@ -7,6 +7,7 @@
 //! - `write` puts appends into a log's `tail` in memory, or into its segment.
 //! - `directory` owns what the logs share: the `commit` pipeline with its `journal`, and the `free_space`.
 
+mod assignment;
 #[cfg(simulated)]
 pub(crate) mod audit;
 mod backlog;
@@ -71,6 +72,7 @@ use crate::config::settings::Settings;
 use crate::io::disk::{self, File, Open};
 use crate::runtime::{Pool, Sender};
 use crate::telemetry::counts::Times;
+pub(crate) use assignment::Assignment;
 use checkpoint::Checkpoints;
 pub(crate) use completion::{Completion, Outcome};
 use directory::DataDirectory;

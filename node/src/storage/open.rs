@@ -16,6 +16,7 @@ use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, LogId};
 use tokio::sync::{OnceCell, Semaphore, mpsc};
 
+use super::assignment::Assignment;
 use super::backlog::{Backlog, Opening};
 use super::checkpoint::Checkpoints;
 use super::commit::Progress;
@@ -32,7 +33,7 @@ use super::removal::Removal;
 use super::sync_state::Fsync;
 use super::table::{Ticket, Truncation};
 use super::unrecovered::{self, Quarantine};
-use super::{Completion, compact};
+use super::{Completion, compact, findings};
 use crate::io::{clock, disk, task};
 use crate::runtime::{Pool, Sender};
 
@@ -131,7 +132,14 @@ impl Opener {
     }
 
     /// Opens a log once it has a slot.
-    pub(super) fn open(&mut self, id: LogId, ticket: Ticket, directory: String, topic_id: Uuid) {
+    pub(super) fn open(
+        &mut self,
+        id: LogId,
+        ticket: Ticket,
+        directory: String,
+        topic_id: Uuid,
+        assignment: Option<Assignment>,
+    ) {
         let was_found = self.found.remove(&directory);
         self.backlog.push(
             id,
@@ -140,6 +148,7 @@ impl Opener {
                 directory,
                 topic_id,
                 was_found,
+                assignment,
             },
         );
         self.fill_slots();
@@ -163,6 +172,7 @@ impl Opener {
             directory,
             topic_id,
             mut was_found,
+            mut assignment,
         } = opening;
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (completions, mut turn) = (self.completions.clone(), self.turns.next(&directory));
@@ -188,10 +198,30 @@ impl Opener {
                 }
                 open(&data, &directory, topic_id, piece).await
             };
+            let path = data.join(&directory);
+            if let Some(added) = assignment
+                && added.has_created(&path).await
+            {
+                findings::remove_cause(&path).await;
+                assignment = None;
+            }
+            let mut quarantined = Ok(());
+            if let Some(Assignment { keeps_earlier, .. }) = assignment {
+                let work = || set_aside(&data, &directory, topic_id, keeps_earlier);
+                quarantined = patiently(&openings, &ticket, id, &completions, work).await;
+                let _ = watcher.send(Quarantine::of_log(keeps_earlier));
+                was_found = false;
+            }
             let may_be_restored = was_found;
             // A failed attempt may have replaced the directory that was found.
             let work = || attempt(std::mem::take(&mut was_found));
-            let opened = patiently(&openings, &ticket, id, &completions, work).await;
+            let opened = match quarantined {
+                Ok(()) => patiently(&openings, &ticket, id, &completions, work).await,
+                Err(error) => Err(error),
+            };
+            if let (Some(added), Ok(Ok(_))) = (assignment, &opened) {
+                Box::pin(added.record(&path)).await;
+            }
             if may_be_restored && let Ok(Ok(log)) = &opened {
                 for name in &log.subdirectories {
                     let _ = watcher.send(Quarantine::Unknown(format!("{directory}/{name}")));
@@ -241,11 +271,7 @@ impl Opener {
             let work = || set_aside(&data, &folder, topic_id, overruled);
             let opened = match patiently(&openings, &ticket, id, &completions, work).await {
                 Ok(()) => {
-                    let _ = watcher.send(if overruled {
-                        Quarantine::Overruled
-                    } else {
-                        Quarantine::Damaged
-                    });
+                    let _ = watcher.send(Quarantine::of_log(overruled));
                     let work = || open(&data, &folder, topic_id, piece);
                     patiently(&openings, &ticket, id, &completions, work).await
                 }

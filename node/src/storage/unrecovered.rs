@@ -37,6 +37,16 @@ pub(super) enum Quarantine {
     Other,
 }
 
+impl Quarantine {
+    pub(super) fn of_log(is_overruled: bool) -> Self {
+        if is_overruled {
+            Self::Overruled
+        } else {
+            Self::Damaged
+        }
+    }
+}
+
 #[derive(Clone, PartialEq, Default)]
 struct Listing {
     /// The length and the findings of each report, by its name.

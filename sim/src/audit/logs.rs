@@ -129,6 +129,7 @@ impl Logs {
                 self.on_removed(&(me, folder.clone()), *topic_id);
             }
             Effect::Segment(_, SegmentOp::Refill { folder, .. })
+            | Effect::OpenAdded { folder, .. }
             | Effect::Quarantine { folder, .. } => {
                 self.forget(&(me, folder.clone()));
             }

@@ -79,11 +79,11 @@ impl Nemesis<'_> {
         }
     }
 
-    /// Sets the replication throttle of all leaders or of all followers, for the rest of the seed.
+    /// Sets the replication throttle of all leaders, of all new replicas, or of all replicas outside the ISR, for the rest of the seed.
     async fn throttle(&self) {
         let name = format!(
             "{}.replication.throttled.rate",
-            draw::pick(&["leader", "follower"])
+            draw::pick(&["leader", "follower", "catchup"])
         );
         let rate = draw::pick(&["200000", "2000000"]);
         timeline::note(format_args!("set {name}={rate}"));

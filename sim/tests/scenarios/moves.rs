@@ -268,6 +268,66 @@ fn a_throttle_slows_a_move_until_it_is_lifted() {
         });
 }
 
+fn segment_bytes(cluster: &Cluster, node: i32, prefix: &str) -> u64 {
+    let files = fault::files(cluster.machine(node)).into_iter();
+    let segments = files.filter(|(path, _)| {
+        path.to_string_lossy().starts_with(prefix)
+            && path.extension().is_some_and(|end| end == "log")
+    });
+    segments.map(|(_, len)| len).sum()
+}
+
+#[test]
+fn a_move_continues_after_a_restart_of_the_new_replica() {
+    simulation()
+        .set("replica.fetch.max.bytes", "10000")
+        .topic("t", 1)
+        .run(async |cluster| {
+            move_to(&cluster, &[1]).await;
+            let target = 2;
+            for _ in 0..50 {
+                cluster.produce("t", "key", vec![0; 10_000]).await;
+            }
+            throttle(&cluster, 50_000).await;
+            reassign(&cluster, &[target]).await;
+            sleep(5 * SECOND).await;
+            throttle(&cluster, 1).await;
+            sleep(2 * SECOND).await;
+            let copied = segment_bytes(&cluster, target, "/data/t-0/");
+            assert!((200_000..400_000).contains(&copied), "{copied}");
+            cluster.crash(target);
+            cluster.recover();
+            sleep(20 * SECOND).await;
+            assert!(segment_bytes(&cluster, target, "/data/t-0/") >= copied);
+            throttle(&cluster, 1 << 30).await;
+            arrive(&cluster, &[target]).await;
+            assert_eq!(cluster.records("t").await.len(), 50);
+        });
+}
+
+#[test]
+fn the_catch_up_throttle_slows_a_replica_that_no_move_adds() {
+    simulation()
+        .set("replica.fetch.max.bytes", "10000")
+        .topic("t", 1)
+        .run(async |cluster| {
+            move_to(&cluster, &[1, 2, 3]).await;
+            set_rate(&cluster, "catchup.replication.throttled.rate", 50_000).await;
+            cluster.crash(3);
+            for _ in 0..100 {
+                cluster.produce("t", "key", vec![0; 10_000]).await;
+            }
+            let start = now();
+            cluster.recover();
+            arrive(&cluster, &[1, 2, 3]).await;
+            assert!(
+                (19 * SECOND..35 * SECOND).contains(&(now() - start)),
+                "1 MB at 50 kB/s took {:?}",
+                now() - start
+            );
+        });
+}
+
 #[test]
 fn leadership_is_even_again_within_a_minute_of_a_rolling_restart() {
     simulation().topic("t", 6).run(async |cluster| {

@@ -7,6 +7,7 @@ use super::values::{COUNT, Kind, NATURAL};
 /// nothing.
 const CHANGEABLE: &[(&str, Kind)] = &[
     ("background.threads", COUNT),
+    ("catchup.replication.throttled.rate", Number(0)),
     ("cordoned.log.dirs", Text),
     ("errors.deadletterqueue.auto.create.topics.enable", Bool),
     ("errors.deadletterqueue.topic.name.prefix", Text),

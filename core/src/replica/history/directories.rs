@@ -78,32 +78,47 @@ pub(in crate::replica) fn may_delete_past_replica(
         && (turn.image.remote_log(topic_id, number)).is_none_or(|log| log.segments().is_empty())
 }
 
-/// Returns the operation that opens a replica, which must be the next effect. A replica that is being added starts with an empty log, unless
-/// the metadata counts on it.
+/// Opens a replica. One that is being added continues only a directory that was created for this reassignment, unless the metadata counts
+/// on it.
 ///
-/// Its directory may be left from before a removal that this broker missed while it was down. It may also be the current copy, which a
-/// restart has interrupted. The two cannot be told apart, so the directory is quarantined: the leader could still lose its disk.
-/// If the succession of leaders `is_interrupted` already, the directory counts as overruled, which a node never deletes.
-pub(in crate::replica) fn open_operation(
+/// Another directory is left from before a removal that this broker missed while it was down. It is quarantined, because the leader could
+/// still lose its disk. If the succession of leaders `is_interrupted` already, it counts as overruled, which a node never deletes.
+pub(in crate::replica) fn open_replica(
     turn: &mut Turn<'_>,
     partition: &Partition,
     is_interrupted: bool,
-) -> SegmentOp {
+) {
     let (me, image) = (turn.me(), turn.image);
     let (folder, topic_id, number) = (partition.folder(), partition.topic_id, partition.number);
     let is_in_isr = (image.partition(topic_id, number)).is_some_and(|it| it.isr.contains(&me));
     let is_eligible = (image.complete_outside_isr((topic_id, number))).any(|id| id == me);
     let starts_empty = image.is_adding(topic_id, number, me) && !is_in_isr && !is_eligible;
     mutant!(AddedReplicaKeepsOldLog => starts_empty = false);
-    if !starts_empty {
-        return SegmentOp::Open { folder, topic_id };
-    }
+    let log = partition.id;
+    let Some(moving) = image
+        .reassignment(topic_id, number)
+        .filter(|_| starts_empty)
+    else {
+        return turn.push(Effect::Segment(log, SegmentOp::Open { folder, topic_id }));
+    };
     report_quarantine(turn, Cause::AddedAgain, &folder);
-    SegmentOp::Refill {
-        folder,
-        topic_id,
-        overruled: is_interrupted && turn.can_quarantine(),
-    }
+    turn.push(match turn.can_quarantine() {
+        true => Effect::OpenAdded {
+            log,
+            folder,
+            topic_id,
+            epoch: moving.leader_epoch,
+            overruled: is_interrupted,
+        },
+        false => Effect::Segment(
+            log,
+            SegmentOp::Refill {
+                folder,
+                topic_id,
+                overruled: false,
+            },
+        ),
+    });
 }
 
 impl Partition {

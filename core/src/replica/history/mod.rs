@@ -19,7 +19,7 @@ mod report;
 mod tiered;
 
 pub(crate) use directories::Removal;
-pub(super) use directories::{may_delete_past_replica, open_operation, remove_directory};
+pub(super) use directories::{may_delete_past_replica, open_replica, remove_directory};
 pub(super) use report::report_broker_rollback;
 pub(super) use tiered::ObjectEvidence;
 

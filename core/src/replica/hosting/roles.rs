@@ -14,7 +14,7 @@ use crate::log::Log;
 use crate::mutant;
 use crate::records::demands::Demands;
 use crate::replica::following::{Follower, truncate_to};
-use crate::replica::history::{Provenance, Removal, Succession, open_operation};
+use crate::replica::history::{Provenance, Removal, Succession, open_replica};
 use crate::replica::leading::advance_high_watermark;
 use crate::replica::partition::Partition;
 use crate::replica::settings::{Settings, min_insync_replicas};
@@ -203,8 +203,7 @@ impl Replicas {
         }
         let partition = Partition::opening(id, topic_id, name.clone(), number, settings);
         let is_interrupted = self.continuity.is_interrupted((topic_id, number));
-        let open = open_operation(turn, &partition, is_interrupted);
-        turn.push(Effect::Segment(id, open));
+        open_replica(turn, &partition, is_interrupted);
         if self.table.is_starting_lazily() {
             // The request that created it waits, and must not wait for all older logs.
             turn.push(Effect::Segment(id, SegmentOp::Hurry));

@@ -100,7 +100,8 @@ impl Alone {
                 inputs.push(Event::Meta(MetaEvent::Proposed(id, accepted)));
                 inputs.push(committed);
             }
-            Effect::Segment(log, SegmentOp::Open { .. } | SegmentOp::Refill { .. })
+            Effect::OpenAdded { log, .. }
+            | Effect::Segment(log, SegmentOp::Open { .. } | SegmentOp::Refill { .. })
                 if !self.unread =>
             {
                 let Step::Done(recovered) = Recovery::new(Vec::new(), None).step() else {

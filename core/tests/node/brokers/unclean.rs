@@ -404,6 +404,7 @@ fn quarantines(effects: &[Effect]) -> Vec<Cause> {
         .filter_map(|(at, effect)| match effect {
             Effect::Quarantine { .. }
             | Effect::QuarantineAndRestart { .. }
+            | Effect::OpenAdded { .. }
             | Effect::Segment(_, Refill { .. }) => {
                 let Effect::Report(finding) = &effects[at - 1] else {
                     panic!("no report precedes {effect:?}");
@@ -504,12 +505,7 @@ fn a_new_replica_keeps_its_log_over_a_restart_if_it_is_eligible() {
         let is_eligible = alone.node.image().eligible_leaders(id, 0) == [ME];
         assert_eq!(is_eligible, !starts_empty);
         let effects = alone.restart_lazily().diary.unwrap();
-        let is_refill = |effect: &Effect| {
-            matches!(
-                effect,
-                Effect::Segment(_, highwater_core::SegmentOp::Refill { .. })
-            )
-        };
+        let is_refill = |effect: &Effect| matches!(effect, Effect::OpenAdded { .. });
         assert_eq!(effects.iter().any(is_refill), starts_empty, "{effects:?}");
         assert_eq!(quarantines(&effects) == [Cause::AddedAgain], starts_empty);
     }
