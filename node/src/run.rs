@@ -247,6 +247,7 @@ async fn run_node(
         node: settings.config.broker.0,
         data: settings.data.clone(),
         descriptors: descriptors.all,
+        scrub_bytes_per_second: settings.scrub_bytes_per_second,
         counts: Arc::clone(&counts),
         sync_times,
         store,

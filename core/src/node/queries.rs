@@ -134,6 +134,14 @@ impl Node {
         }
     }
 
+    /// Returns the bytes that the scrubber's pass has yet to read, and those of a whole pass, unless the scrubber is off. Unstable.
+    #[doc(hidden)]
+    pub fn scrub_progress(&self) -> Option<(u64, u64)> {
+        let replicas = &self.broker.replicas;
+        (self.config.scrub_interval_ms > 0)
+            .then(|| (replicas.unscrubbed_bytes(), replicas.table().stored_bytes()))
+    }
+
     /// Counts this node's findings of each kind that a node can know, and the bytes of its quarantined directories. What the data directory
     /// shows is left out until the driver has listed it. Unstable.
     #[doc(hidden)]

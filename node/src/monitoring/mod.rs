@@ -47,6 +47,8 @@ pub(crate) struct View {
     pub(crate) data: PathBuf,
     /// Descriptors that it may have open.
     pub(crate) descriptors: u64,
+    /// Not 0.
+    pub(crate) scrub_bytes_per_second: u32,
     pub(crate) counts: Arc<Counts>,
     pub(crate) sync_times: Arc<Times>,
     pub(crate) store: Option<crate::io::store::Store>,
@@ -136,6 +138,7 @@ mod tests {
             node: 1,
             data: PathBuf::new(),
             descriptors: 0,
+            scrub_bytes_per_second: 1,
             counts: Arc::new(Counts::new()),
             sync_times: Arc::default(),
             shard,

@@ -59,6 +59,8 @@ struct Page {
     findings: (Vec<(Kind, usize)>, Option<u64>),
     defaults: Vec<(&'static str, String)>,
     remote_requests: u64,
+    /// The bytes that the scrubber's pass has yet to read, and the seconds that a whole pass takes.
+    scrub: Option<(u64, u64)>,
 }
 
 impl View {
@@ -96,6 +98,9 @@ impl View {
                 .look(|node| node.silent_voters(Wall(clock::wall_ms())))
                 .await?,
             findings: self.look(Node::finding_counts).await?,
+            scrub: (self.look(Node::scrub_progress).await?).map(|(remaining, all)| {
+                (remaining, all.div_ceil(self.scrub_bytes_per_second.into()))
+            }),
             defaults: self.look(Node::defaults).await?,
             room: disk::room(&self.data).await.ok(),
             remote_requests: self.store.as_ref().map_or(0, |store| store.requests()),
@@ -337,6 +342,13 @@ impl Page {
         let help = "Replicas on this broker that are online although the scrubber or a fetch found corruption in them.";
         let rotten = count(|partition| partition.is_rotten);
         gauge(to, "highwater_partitions_rotten", help, rotten)?;
+        if let Some((remaining, seconds)) = self.scrub {
+            let help =
+                "Bytes that the scrubber has yet to read in its current pass, or 0 between passes.";
+            gauge(to, "highwater_scrub_remaining_bytes", help, remaining)?;
+            let help = "The shortest time in which the scrubber reads all logs of this broker, at log.scrub.bytes.per.second.";
+            gauge(to, "highwater_scrub_pass_seconds", help, seconds)?;
+        }
         let help = "Partitions that have a replica on this broker and no leader.";
         let leaderless = count(|partition| partition.is_leaderless);
         gauge(to, "highwater_partitions_leaderless", help, leaderless)

@@ -75,6 +75,10 @@ impl Replicas {
         &self.disk_health
     }
 
+    pub(crate) fn unscrubbed_bytes(&self) -> u64 {
+        self.maintenance.unscrubbed_bytes()
+    }
+
     /// Returns the replicas that have failed, are suspended or step down.
     pub(crate) fn offline(&self) -> impl Iterator<Item = &Partition> + '_ {
         self.disk_health.offline(&self.table)
@@ -109,21 +113,19 @@ impl Replicas {
             }
             TimerId::Syncs => self.disk_health.on_disk_timeout(turn, table),
             TimerId::RemoteSweep => self.tiering.on_sweep_timer(turn, table),
-            TimerId::Tiering => self.on_tiering_timer(turn),
+            // Retries what has failed, and applies the retention of every tiered partition that this broker leads.
+            TimerId::Tiering => {
+                self.tiering.end_backoff(turn);
+                for id in self.table.select(|partition| partition.tier.is_some()) {
+                    if self.table.partition_mut(id).retry_restart() | self.comparisons.retry(id) {
+                        self.retry_election(turn, id);
+                    }
+                    self.tiering.retry_partition(turn, &mut self.table, id);
+                }
+                self.tiering.start_work(turn, &mut self.table);
+            }
             _ => {}
         }
-    }
-
-    /// Retries what has failed, and applies the retention of every tiered partition that this broker leads.
-    fn on_tiering_timer(&mut self, turn: &mut Turn<'_>) {
-        self.tiering.end_backoff(turn);
-        for id in self.table.select(|partition| partition.tier.is_some()) {
-            if self.table.partition_mut(id).retry_restart() | self.comparisons.retry(id) {
-                self.retry_election(turn, id);
-            }
-            self.tiering.retry_partition(turn, &mut self.table, id);
-        }
-        self.tiering.start_work(turn, &mut self.table);
     }
 
     /// Handles the end of an operation on the object store. Of the reads of records, it gets only those that miss an object.

@@ -37,6 +37,8 @@ struct Round {
     /// The offsets of the current log that are still to be read. Later appends wait for the next round, because a busy log
     /// could otherwise keep the scrubber for ever.
     remaining: Option<(Offset, Offset)>,
+    /// The bytes that a pass over all logs has yet to read, in whole segments. `None` for the round after a read error.
+    remaining_bytes: Option<u64>,
     /// The total size of the logs that this round has decided to replicate again. The disk's free space may not show it yet.
     reserved_bytes: u64,
 }
@@ -62,6 +64,7 @@ impl Scrubber {
             at,
             until: at + slots,
             remaining: None,
+            remaining_bytes: Some(table.stored_bytes()),
             reserved_bytes: 0,
         });
         self.scrub_next(turn, table);
@@ -83,6 +86,7 @@ impl Scrubber {
             at: id.index(),
             until: id.index() + 1,
             remaining: Some(offsets),
+            remaining_bytes: None,
             reserved_bytes: 0,
         });
         self.scrub_next(turn, table);
@@ -97,11 +101,30 @@ impl Scrubber {
             let partition = table.get(LogId((round.at % round.slots) as u32));
             let safe = partition.map_or(0, Partition::safe);
             let (from, end) = round.remaining.unwrap_or((0, safe));
-            let next =
-                partition.and_then(|one| Some((one.id, one.log()?.scrub(from, end.min(safe))?)));
-            if let Some((id, scrub)) = next {
-                round.remaining = Some((scrub.upto, end));
-                return turn.push(Effect::Segment(id, SegmentOp::Scrub(scrub)));
+            let end = end.min(safe);
+            // A pass goes from new to old, because the oldest segments expire first.
+            let from = if round.remaining_bytes.is_some() {
+                end - 1
+            } else {
+                from
+            };
+            if let Some(partition) = partition
+                && let Some(log) = partition.log()
+                && let Some(scrub) = log.scrub(from, end)
+            {
+                let base = scrub.segment.base;
+                round.remaining = Some(match &mut round.remaining_bytes {
+                    Some(bytes) => {
+                        *bytes = bytes.saturating_sub(log.segments.bytes_between(
+                            base,
+                            scrub.upto,
+                            u64::MAX,
+                        ));
+                        (0, base)
+                    }
+                    None => (scrub.upto, end),
+                });
+                return turn.push(Effect::Segment(partition.id, SegmentOp::Scrub(scrub)));
             }
             (round.at, round.remaining) = (round.at + 1, None);
         }
@@ -110,6 +133,13 @@ impl Scrubber {
 }
 
 impl ReplicaTable {
+    pub(crate) fn stored_bytes(&self) -> u64 {
+        self.iter()
+            .filter_map(Partition::log)
+            .map(|log| log.segments.size())
+            .sum()
+    }
+
     /// Makes the batches after corrupt ones readable. A read finds its batch by the lengths of the earlier ones, from an index entry on.
     pub(crate) fn index_after(&mut self, turn: &mut Turn<'_>, id: LogId, range: CorruptRange) {
         if let Some(partition) = self.get_mut(id)
@@ -126,6 +156,14 @@ impl ReplicaTable {
 }
 
 impl Maintenance {
+    /// Returns the bytes that the scrubber's pass has yet to read, or 0 between passes.
+    pub(in crate::replica) fn unscrubbed_bytes(&self) -> u64 {
+        self.scrubber
+            .round
+            .and_then(|round| round.remaining_bytes)
+            .unwrap_or(0)
+    }
+
     pub(in crate::replica) fn on_scrub_timer(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
         self.scrubber.start_round(turn, table);
     }

@@ -91,6 +91,8 @@ fn a_round_reads_each_segment_once_however_fast_more_comes() {
     }
     let mut read = Vec::new();
     let mut next = wanted(&mut alone, |alone| alone.fire(TimerId::Scrub));
+    let (remaining, all) = alone.node.scrub_progress().expect("the scrubber is on");
+    assert_eq!(3 * remaining, 2 * all);
     while let Some((log, scrub)) = next.filter(|_| read.len() < 10) {
         let topic = ["t", "u"][log.0 as usize];
         read.push((topic, scrub.segment.base));
@@ -99,8 +101,12 @@ fn a_round_reads_each_segment_once_however_fast_more_comes() {
             alone.take(Event::Log(log, LogEvent::Scrubbed))
         });
     }
-    read.sort_unstable();
-    assert_eq!(read, [("t", 0), ("t", 1), ("u", 0)]);
+    read.sort_by_key(|(topic, _)| *topic);
+    assert_eq!(read, [("t", 1), ("t", 0), ("u", 0)], "the newest is first");
+    assert_eq!(
+        alone.node.scrub_progress().map(|(remaining, _)| remaining),
+        Some(0)
+    );
     assert!(alone.node.due(&TimerId::Scrub).is_some(), "another follows");
 }
 
