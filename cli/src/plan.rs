@@ -3,9 +3,17 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::out::{Failure, Format, Out};
+use crate::out::{Failure, Format, Out, warn};
 use crate::time::duration;
 use crate::units::{bytes, count, size};
+
+const SEGMENT_BYTES: u128 = 1 << 30;
+
+/// The offset index of a full segment of the default size, which a broker keeps in memory.
+const INDEX_BYTES_PER_SEGMENT: u128 = 98_000;
+
+const DEFAULT_SCRUB_RATE: u128 = 4 << 20;
+const MAX_REMOTE_SEGMENTS: u128 = 2_000_000;
 
 #[derive(Args, Debug)]
 pub(crate) struct Plan {
@@ -60,6 +68,8 @@ struct Load {
     raw: u128,
     partitions: u128,
     suggested: u128,
+    /// The rate at which each broker's scrubber reads its logs once before they expire.
+    scrub_rate: u128,
 }
 
 impl Load {
@@ -79,6 +89,8 @@ impl Load {
                 .saturating_mul(plan.local_retention.unwrap_or(plan.retention).into())
                 .saturating_mul(replicas),
             partitions,
+            scrub_rate: (produced.saturating_mul(replicas) / u128::from(plan.brokers))
+                .max(DEFAULT_SCRUB_RATE),
             // Room to grow, and something to do for every broker.
             suggested: partitions.max(plan.brokers.into()).next_power_of_two(),
         }
@@ -104,6 +116,15 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
     // Segments are uploaded as soon as they are sealed, so the bucket has the local ones too.
     let bucket = plan.local_retention.map(|_| load.logical);
     let each = |all: u128| all / u128::from(plan.brokers);
+    let index = each(load.raw)
+        .div_ceil(SEGMENT_BYTES)
+        .saturating_mul(INDEX_BYTES_PER_SEGMENT);
+    let objects = bucket.map(|bucket| bucket.div_ceil(SEGMENT_BYTES));
+    if let Some(objects) = objects.filter(|objects| *objects > MAX_REMOTE_SEGMENTS) {
+        warn(&format!(
+            "segments of 1 GiB make {objects} objects, and uploads stop at {MAX_REMOTE_SEGMENTS}; shorten the retention, or use several clusters"
+        ));
+    }
     let mut out = Out::new(plan.output);
     if out.is_json() {
         let number = |number: u128| u64::try_from(number).unwrap_or(u64::MAX);
@@ -111,6 +132,9 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
             "produced_bytes_per_second": number(load.produced),
             "replicated_bytes_per_second": number(load.replicated),
             "written_bytes_per_second": number(load.written),
+            "written_bytes_per_second_with_small_batches": number(load.written.saturating_mul(2)),
+            "index_memory_bytes_per_broker": number(index),
+            "scrub_bytes_per_second": number(load.scrub_rate),
             "consumed_bytes_per_second": number(load.consumed),
             "logical_bytes": number(load.logical),
             "raw_bytes": number(load.raw),
@@ -120,6 +144,7 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
         });
         if let Some(bucket) = bucket {
             document["bucket_bytes"] = number(bucket).into();
+            document["bucket_objects"] = objects.map(number).into();
         }
         out.json(&document)?;
         return out.flush();
@@ -129,6 +154,13 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
         ("produced", speed(load.produced)),
         ("replicated", speed(load.replicated)),
         ("written to disks", speed(load.written)),
+        (
+            "with small batches",
+            format!(
+                "{}; the journal repeats batches of up to 128 KiB",
+                speed(load.written.saturating_mul(2))
+            ),
+        ),
         ("consumed", speed(load.consumed)),
         ("retained", bytes(load.logical)),
         (
@@ -142,6 +174,14 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
         (
             "partitions",
             format!("at least {}; {} suggested", load.partitions, load.suggested),
+        ),
+        ("index memory", format!("{} per broker", bytes(index))),
+        (
+            "scrubber",
+            format!(
+                "log.scrub.bytes.per.second={} checks records once before they expire",
+                load.scrub_rate
+            ),
         ),
     ] {
         out.line(format!("{what:<18} {much}"))?;
@@ -177,6 +217,7 @@ mod tests {
         assert_eq!(bytes(load.logical), "302 TB");
         assert_eq!(bytes(load.raw), "907 TB");
         assert_eq!(bytes(load.raw / 12), "75.6 TB");
+        assert_eq!(bytes(load.scrub_rate), "125 MB");
         assert_eq!((load.partitions, load.suggested), (100, 128));
     }
 }
