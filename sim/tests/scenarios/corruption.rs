@@ -110,6 +110,35 @@ fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
 }
 
 #[test]
+fn a_follower_whose_uploaded_last_batch_has_a_later_epoch_is_not_quarantined() {
+    use crate::tiering::{EARLIEST_LOCAL, create, offset, produce};
+
+    let simulation = crate::tiering::simulation().set("log.journal.bytes", "0");
+    simulation.run(async |cluster| {
+        create(&cluster, &[]).await;
+        produce(&cluster, 2).await;
+        let node = cluster.leader("t", 0).await;
+        cluster.crash(node);
+        let position = segment(&cluster, node).unwrap().len() / 2 + EPOCH_LOW_BYTE;
+        fault::flip_bits(
+            cluster.machine(node),
+            Path::new(SEGMENT),
+            position as u64,
+            1,
+        )
+        .unwrap();
+        until(async || cluster.leader("t", 0).await != node).await;
+        produce(&cluster, 1).await;
+        until(async || offset(&cluster, EARLIEST_LOCAL).await == 2).await;
+        cluster.restart(node);
+        until(async || partitions(&cluster, "t").await[0].isr_nodes.len() == 3).await;
+        let mut files = fault::files(cluster.machine(node));
+        files.retain(|(path, _)| path.to_string_lossy().contains("-overruled"));
+        assert_eq!(files, []);
+    });
+}
+
+#[test]
 fn a_corrupt_length_on_a_single_replica_blocks_neither_later_records_nor_uploads() {
     use crate::tiering::{EARLIEST_LOCAL, configure, create, fetch_error, offset, produce};
 

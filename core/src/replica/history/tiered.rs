@@ -7,7 +7,8 @@ use crate::effect::Effect;
 use crate::finding::Cause;
 use crate::ids::Offset;
 use crate::image::PartitionImage;
-use crate::log::Log;
+use crate::log::{LastBatch, Log};
+use crate::records::Header;
 use crate::recovery::beginning_at;
 use crate::replica::maintenance::LogFiles;
 use crate::replica::partition::Partition;
@@ -31,6 +32,16 @@ impl Partition {
     /// put back may have an acknowledged tail.
     pub(in crate::replica) fn keeps_differing_batch(&self, is_same_epoch: bool) -> bool {
         is_same_epoch || self.provenance.was_put_back
+    }
+
+    /// Returns true if the log's last batch is the `uploaded` one with a later leader epoch, which no checksum has covered. Such a log has
+    /// no record that the object lacks.
+    pub(in crate::replica) fn has_corrupt_epoch_of(&self, uploaded: &Header) -> bool {
+        self.log().is_some_and(|log| {
+            log.segments.last_batch() == Some(LastBatch::of(uploaded))
+                && log.last_epoch() > Some(uploaded.leader_epoch)
+                && log.last_epoch() == self.checkpoints().unchecked_epoch()
+        })
     }
 
     /// Checks a log that is dropped to continue at `start`, after the uploaded records. Reports a leader that should have had those.

@@ -302,11 +302,13 @@ impl Tiering {
             (_, Err(error)) if !is_lost => (restart.phase, failure) = (Phase::Failed, Some(error)),
             (Phase::Comparing(offset), result) => {
                 let own = partition.log().and_then(|log| log.epochs.at(offset));
-                let epochs = own.zip(uploaded_batch(result, offset).map(|it| it.leader_epoch));
+                let uploaded = uploaded_batch(result, offset);
+                let epochs = own.zip(uploaded.map(|it| it.leader_epoch));
                 restart.compared_end = offset + 1;
                 let differs = epochs.is_some_and(|(own, uploaded)| own != uploaded);
                 restart.differs |= differs;
-                restart.evidence.has_other_records |= differs;
+                restart.evidence.has_other_records |=
+                    differs && !uploaded.is_some_and(|it| partition.has_corrupt_epoch_of(&it));
                 restart.evidence.has_lost_object |= is_lost && partition.start() <= offset;
                 // Only corruption can make the local epoch the later one.
                 restart.has_diverged = epochs.is_some_and(|(own, uploaded)| own < uploaded);
