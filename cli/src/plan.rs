@@ -9,8 +9,9 @@ use crate::units::{bytes, count, size};
 
 const SEGMENT_BYTES: u128 = 1 << 30;
 
-/// The offset index of a full segment of the default size, which a broker keeps in memory.
-const INDEX_BYTES_PER_SEGMENT: u128 = 98_000;
+/// What a broker keeps in memory of a sealed segment, and its cache of their index files.
+const INDEX_BYTES_PER_SEGMENT: u128 = 1_000;
+const INDEX_CACHE_BYTES: u128 = 32 << 20;
 
 const DEFAULT_SCRUB_RATE: u128 = 4 << 20;
 const MAX_REMOTE_SEGMENTS: u128 = 2_000_000;
@@ -118,7 +119,8 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
     let each = |all: u128| all / u128::from(plan.brokers);
     let index = each(load.raw)
         .div_ceil(SEGMENT_BYTES)
-        .saturating_mul(INDEX_BYTES_PER_SEGMENT);
+        .saturating_mul(INDEX_BYTES_PER_SEGMENT)
+        .saturating_add(INDEX_CACHE_BYTES);
     let objects = bucket.map(|bucket| bucket.div_ceil(SEGMENT_BYTES));
     if let Some(objects) = objects.filter(|objects| *objects > MAX_REMOTE_SEGMENTS) {
         warn(&format!(
@@ -157,7 +159,7 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
         (
             "with small batches",
             format!(
-                "{}; the journal repeats batches of up to 128 KiB",
+                "{}; the journal repeats batches of up to 64 KiB",
                 speed(load.written.saturating_mul(2))
             ),
         ),

@@ -21,9 +21,6 @@ use crate::wire::{Message, Reader, Writer};
 /// Version in which checkpoints are written.
 const VERSION: i16 = 0;
 
-/// Index entries that a segment keeps in the checkpoint.
-const INDEX_ENTRIES: usize = 256;
-
 /// A checkpoint, read back.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Checkpoint {
@@ -48,7 +45,7 @@ impl Checkpoint {
     /// or below `safe`: what is on stable storage, and committed as well, so that a cut of the log's end hardly ever
     /// reaches below it.
     pub(crate) fn encode(log: &Log, safe: Offset) -> Bytes {
-        let (recovery_point, segments) = log.segments.up_to(safe, INDEX_ENTRIES);
+        let (recovery_point, segments) = log.segments.for_checkpoint(safe);
         let mut this = Self {
             start: log.start(),
             recovery_point,
@@ -100,7 +97,7 @@ impl Checkpoint {
                 return self.anew();
             }
             (self.recovery_point, self.segments) =
-                Segments::from_parts(self.segments).up_to(cut, INDEX_ENTRIES);
+                Segments::from_parts(self.segments).for_checkpoint(cut);
             self.forget_above_recovery_point();
         }
         self
@@ -217,7 +214,7 @@ impl Checkpoint {
             producers: producers.restored(record.forgetful),
             transactions: Transactions::restore(record.transactional, open, aborted, indexed)
                 .with_outcomes(Outcomes::from_rows(&record.outcomes)),
-            segments: record.segments.iter().map(segment_in).collect(),
+            segments: segments_in(&record.segments),
             compacted: record.compacted_to.max(record.start_offset),
         })
     }
@@ -300,6 +297,7 @@ fn indexed_in(piece: &CheckpointIndexed) -> IndexPiece {
     }
 }
 
+/// The row of a segment with an index file lacks the entry of the first batch, which every other row has.
 fn segment_out(segment: &Segment) -> CheckpointSegment {
     CheckpointSegment {
         base_offset: segment.base,
@@ -310,6 +308,7 @@ fn segment_out(segment: &Segment) -> CheckpointSegment {
         max_timestamp: segment.max_timestamp,
         index: segment
             .index()
+            .filter(|entry| !segment.has_index_file() || entry.position > 0)
             .map(|entry| CheckpointIndexEntry {
                 offset: entry.offset,
                 position: entry.position as i64,
@@ -321,24 +320,36 @@ fn segment_out(segment: &Segment) -> CheckpointSegment {
     }
 }
 
-fn segment_in(segment: &CheckpointSegment) -> Segment {
-    let index = segment.index.iter().map(|entry| IndexEntry {
+fn segments_in(rows: &[CheckpointSegment]) -> Vec<Segment> {
+    let segment = |(at, row)| segment_in(row, at + 1 < rows.len());
+    rows.iter().enumerate().map(segment).collect()
+}
+
+fn segment_in(row: &CheckpointSegment, is_sealed: bool) -> Segment {
+    let index = row.index.iter().map(|entry| IndexEntry {
         offset: entry.offset,
         position: entry.position as u64,
         max_timestamp_before: entry.max_timestamp_before,
     });
     let id = SegmentId {
-        base: segment.base_offset,
-        revision: segment.revision as u32,
+        base: row.base_offset,
+        revision: row.revision as u32,
     };
-    Segment::restore(
+    let mut segment = Segment::restore(
         id,
-        segment.end_offset,
-        segment.size as u64,
-        segment.max_timestamp,
-        Some(segment.only_holes_from).filter(|from| *from >= 0),
+        row.end_offset,
+        row.size as u64,
+        row.max_timestamp,
+        Some(row.only_holes_from).filter(|from| *from >= 0),
         index.collect(),
-    )
+    );
+    if is_sealed && row.size > 0 && row.index.first().is_none_or(|first| first.position > 0) {
+        segment.on_index_file_written();
+        for entry in &row.index {
+            segment.index_boundary(entry.offset, entry.position as u64);
+        }
+    }
+    segment
 }
 
 #[cfg(test)]

@@ -118,6 +118,20 @@ pub enum Effect {
         /// As for a `Refill`.
         overruled: bool,
     },
+    /// Writes the [offset index](crate::log::OffsetIndex) of a sealed segment to its file. Answered by `Event::OffsetIndexWritten`.
+    /// The driver then uses that file for each read of the segment, whose plan no longer has a position near its first offset.
+    WriteOffsetIndex {
+        /// The log.
+        log: LogId,
+        /// Its generation.
+        generation: Gen,
+        /// The segment.
+        segment: SegmentId,
+        /// The file's content.
+        bytes: Bytes,
+    },
+    /// A `Read` of a segment with an index file. The driver may skip leading batches whose records are all older than this timestamp.
+    Search(ReadId, ReadPlan, i64),
     /// Keeps the segments with records below this offset for an operator, before a later [`SegmentOp::Trim`] deletes them. Not answered.
     KeepSegments(LogId, Offset),
     /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Event::Scanned`, once; a crash loses the answer.

@@ -57,6 +57,8 @@ pub enum Event {
     WritesBlocked(LogId, Lack),
     /// A [scrub](crate::SegmentOp::Scrub) has found intact batches after corrupt ones.
     CorruptRange(LogId, CorruptRange),
+    /// The completion of an [`Effect::WriteOffsetIndex`](crate::effect::Effect::WriteOffsetIndex), with its segment if the file is durable.
+    OffsetIndexWritten(LogId, crate::ids::Gen, Option<crate::ids::SegmentId>),
     /// A quota has removed all records from this connection's latest Fetch response. It precedes the connection's next Fetch.
     FetchThrottled(crate::ids::ConnId),
     /// Something for the health check. It replaces the last finding of its kind.

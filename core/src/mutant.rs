@@ -864,6 +864,14 @@ mutants! {
     PromotionLeavesTransactionsOpen = 2102,
     /// The copier does not ask a source's leader where the mirror's last epoch ends.
     SourceDivergenceUnchecked = 2103,
+    /// A consumer reads beyond the offset up to which its response lists aborted transactions, in a segment with an index file.
+    ReadBeyondEstimatedReach = 2104,
+    /// A read trusts the entries of an index file without a look at the segment.
+    OffsetIndexUnverified = 2105,
+    /// Concurrent fsyncs of the journal use one descriptor, so only one of them sees an error.
+    JournalFsyncsShareDescriptor = 2106,
+    /// A journal commit is acknowledged although an earlier frame has failed.
+    JournalCommitOutlivesFailure = 2107,
 }
 
 impl Bug {

@@ -78,6 +78,10 @@ probes! {
     LogOpenRetried,
     /// The removal of a log directory fails, and is retried.
     RemovalRetried,
+    /// A read starts at an entry of an index file.
+    OffsetIndexUsed,
+    /// An index file is rebuilt from its segment.
+    OffsetIndexRebuilt,
     /// The journal cannot commit an append, which then needs an fsync of its segment.
     JournalCommitRejected,
     /// A journal file is kept, because the fsync of one of its segments has failed.

@@ -499,7 +499,14 @@ impl Rig {
                         disk.set_mark(committed);
                     }
                 }
-                Effect::Read(read, plan) => {
+                // The model's disk finds a batch without an index.
+                Effect::WriteOffsetIndex {
+                    log,
+                    generation,
+                    segment,
+                    ..
+                } => self.tell(Event::OffsetIndexWritten(log, generation, Some(segment))),
+                Effect::Read(read, plan) | Effect::Search(read, plan, _) => {
                     self.reads.insert(read, plan);
                 }
                 Effect::Scan(read, scan) => {

@@ -131,9 +131,12 @@ def upgrade(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Pat
                 undo(operator, released, writers)
                 for node in cluster.nodes.values():
                     operator.restart(node, binary)
+            formats = [node.data / "highwater.format" for node in cluster.nodes.values()]
+            require(all(file.read_text() == "format=4\n" for file in formats), "a node has raised its data format before the upgrade")
             # This succeeds also if there is no level to raise.
             nodes.cli(binary, cluster.address, "cluster", "upgrade")
             eventually("the upgrade is finished", lambda: operator.is_upgrade_unfinished() is False, 60, 0.5)
+            eventually("all nodes write index files", lambda: all(file.read_text() == "format=5\n" for file in formats), 120)
             # Only the upgrade from 0.2.0 gives an id to a store that already has objects.
             eventually("the store has an id", lambda: list(store.glob("*/markers/store.*")))
             operator.await_uploads()

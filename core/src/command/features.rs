@@ -45,8 +45,11 @@ pub const RECOVERY_METADATA_VERSION: i16 = 3;
 /// The level of [`METADATA_VERSION`] from which nodes write none of the encodings in [`crate::older_releases`].
 pub const TAGGED_FIELDS_METADATA_VERSION: i16 = 4;
 
+/// The level of [`METADATA_VERSION`] from which sealed segments get index files, and checkpoints omit their entries.
+pub(crate) const INDEX_FILES_METADATA_VERSION: i16 = 5;
+
 /// The highest level of [`METADATA_VERSION`] that this release supports.
-pub const LATEST_METADATA_VERSION: i16 = 4;
+pub const LATEST_METADATA_VERSION: i16 = 5;
 
 /// How transactions go on, as in Kafka (KIP-890). At level 2 clients tell no coordinator what they write to, and each transaction has an epoch of
 /// its own. It stands for no format of ours: whoever knows it reads all that was written at any level.

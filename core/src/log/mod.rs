@@ -3,9 +3,11 @@
 
 mod compaction;
 mod epochs;
+mod offset_index;
 mod outcomes;
 mod producers;
 mod scrub;
+mod segment;
 mod segments;
 mod transactions;
 mod txn_index;
@@ -19,11 +21,14 @@ use crate::records::{Batch, Header, Marker};
 
 pub use compaction::{Compaction, Rules, Source};
 pub use epochs::Epochs;
+#[doc(hidden)]
+pub use offset_index::OffsetIndex;
 pub(crate) use outcomes::Outcomes;
 pub use producers::{Marked, Producers, Sequenced, Verdict};
 pub use scrub::Scrub;
+pub use segment::{IndexEntry, Segment};
 pub(crate) use segments::LastBatch;
-pub use segments::{IndexEntry, Placement, Roll, Segment, Segments};
+pub use segments::{Placement, Roll, Segments};
 pub use transactions::{Aborted, PassOver, Transactions, ending_within};
 pub use txn_index::txn_index;
 
@@ -313,8 +318,16 @@ impl Log {
     ) -> Option<ReadPlan> {
         mutant!(HolesForConsumers => return self.plan(log, from, limit, max_bytes));
         let from = self.segments.past_holes(from, limit.min(self.written));
+        let segment = self.segments.holding(from);
+        // The response lists aborted transactions up to the reach, which is only an estimate here.
+        let is_estimated = segment.has_index_file() && self.transactions.are_any();
+        mutant!(ReadBeyondEstimatedReach => is_estimated = false);
+        let limit = match is_estimated {
+            true => limit.min(segment.reach(from, max_bytes)),
+            false => limit,
+        };
         let mut plan = self.plan(log, from, limit, max_bytes)?;
-        if self.segments.holding(from).only_holes_from.is_some() {
+        if segment.only_holes_from.is_some() {
             (plan.skips_holes, plan.jump) = (true, 0);
             // What is passed over takes no room in the answer, and aborted transactions are listed no further than this.
             plan.limit = plan.limit.min(self.segments.reach(from, max_bytes));

@@ -60,6 +60,12 @@ impl Scrub {
         self.batch = (self.from, position);
     }
 
+    /// Starts at the batch of an index entry. Unstable.
+    #[doc(hidden)]
+    pub fn start_at_entry(&mut self, entry: &super::IndexEntry) {
+        self.batch = (entry.offset, entry.position);
+    }
+
     /// Returns the base offset and the position of the batch that is being checked. Unstable.
     #[doc(hidden)]
     pub fn current_batch(&self) -> (Offset, u64) {

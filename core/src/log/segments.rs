@@ -1,262 +1,16 @@
-//! The segment table: which file holds which offsets, and a sparse index into each.
+//! The segment table: which file holds which offsets.
 
 use alloc::vec::Vec;
 
+use super::segment::Segment;
 use crate::ids::{Offset, SegmentId};
-use crate::mutant;
-use crate::records::{Header, NO_TIMESTAMP};
+use crate::records::Header;
 
-/// Bytes between two index entries, as in Kafka (`index.interval.bytes`), as long as there are few.
-const INDEX_INTERVAL: u64 = 4096;
+/// A checkpoint keeps this many index entries of a segment without an index file.
+const CHECKPOINT_ENTRIES: usize = 256;
 
-/// The same in a segment that is no longer written to, where consumers read long stretches.
-const SEALED_INDEX_INTERVAL: u64 = 64 * 1024;
-
-/// Index entries of a segment at most. They are in memory: in a larger one they are farther apart.
-const ENTRIES: usize = 8192;
-
-/// Batches at the end of which all is known, at most; and index entries there that are never thinned out.
-const RECENT: usize = 256;
-
-/// A batch boundary in a segment.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct IndexEntry {
-    /// Base offset of the batch that begins here.
-    pub offset: Offset,
-    /// Its position in the file.
-    pub position: u64,
-    /// Greatest timestamp of all batches of the segment before this one, in milliseconds.
-    pub max_timestamp_before: i64,
-}
-
-/// One segment file.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Segment {
-    /// Offset of its first record.
-    pub base: Offset,
-    /// [`SegmentId::revision`].
-    pub revision: u32,
-    /// Offset after its last record.
-    pub end: Offset,
-    /// Bytes in it.
-    pub size: u64,
-    /// Greatest timestamp in it, in milliseconds; -1 if it is empty.
-    pub max_timestamp: i64,
-    /// If there are holes in it ([`Header::is_hole`]): the offset from which there is nothing else, which may be its end.
-    pub only_holes_from: Option<Offset>,
-    index: Vec<IndexEntry>,
-    since_index: u64,
-    /// Timestamp of its first batch, in milliseconds, as far as it is known.
-    begun: i64,
-    /// Base offset and position of the last batches, as far as they are known: consumers who wait for more wait here, and want to know exactly
-    /// how much there is.
-    recent: Vec<(Offset, u64)>,
-}
-
-impl Segment {
-    /// An empty segment at the log's end.
-    pub fn new(base: Offset) -> Self {
-        Self::of(SegmentId::new(base))
-    }
-
-    /// An empty segment of this name.
-    pub fn of(id: SegmentId) -> Self {
-        let SegmentId { base, revision } = id;
-        Self {
-            base,
-            revision,
-            end: base,
-            size: 0,
-            max_timestamp: -1,
-            only_holes_from: None,
-            index: Vec::new(),
-            since_index: 0,
-            begun: NO_TIMESTAMP,
-            recent: Vec::new(),
-        }
-    }
-
-    /// Its name.
-    pub fn id(&self) -> SegmentId {
-        SegmentId {
-            base: self.base,
-            revision: self.revision,
-        }
-    }
-
-    /// Takes in a batch at the end; returns its position.
-    pub fn push(&mut self, header: &Header) -> u64 {
-        let position = self.size;
-        // What compaction has emptied is of no time.
-        let timestamp = if header.count == 0 {
-            NO_TIMESTAMP
-        } else {
-            header.max_timestamp
-        };
-        if self.begun == NO_TIMESTAMP {
-            self.begun = timestamp;
-        }
-        if self.size == 0 || self.since_index >= INDEX_INTERVAL {
-            let is_full = self.index.len() >= ENTRIES;
-            mutant!(IndexGrows => is_full = false);
-            if is_full {
-                let last = self.index.split_off(self.index.len() - RECENT);
-                self.thin(INDEX_INTERVAL);
-                self.index.extend(last);
-            }
-            self.index.push(IndexEntry {
-                offset: header.base_offset,
-                position,
-                max_timestamp_before: self.max_timestamp,
-            });
-            self.since_index = 0;
-        }
-        if self.recent.len() >= RECENT {
-            self.recent.drain(..RECENT / 2);
-        }
-        self.recent.push((header.base_offset, position));
-        self.size += u64::from(header.len);
-        self.since_index += u64::from(header.len);
-        self.end = header.end_offset();
-        self.max_timestamp = self.max_timestamp.max(timestamp);
-        self.only_holes_from = if header.is_emptied() {
-            self.only_holes_from.or(Some(header.base_offset))
-        } else {
-            self.only_holes_from.and(Some(self.end))
-        };
-        position
-    }
-
-    /// A segment from a checkpoint.
-    pub fn restore(
-        id: SegmentId,
-        end: Offset,
-        size: u64,
-        max_timestamp: i64,
-        only_holes_from: Option<Offset>,
-        index: Vec<IndexEntry>,
-    ) -> Self {
-        let since_index = index
-            .last()
-            .map_or(size, |entry| size.saturating_sub(entry.position));
-        // The second entry tells what came before it: a few batches.
-        let begun = index.get(1);
-        Self {
-            begun: begun.map_or(max_timestamp, |entry| entry.max_timestamp_before),
-            base: id.base,
-            revision: id.revision,
-            end,
-            size,
-            max_timestamp,
-            only_holes_from,
-            index,
-            since_index,
-            recent: Vec::new(),
-        }
-    }
-
-    /// True if it holds records from so long before `timestamp`, in milliseconds, that another is to be begun.
-    pub(super) fn is_older(&self, timestamp: i64, age_ms: i64) -> bool {
-        self.begun >= 0 && timestamp.saturating_sub(self.begun) > age_ms
-    }
-
-    /// Its sparse index, in order.
-    pub fn index(&self) -> impl Iterator<Item = &IndexEntry> + '_ {
-        self.index.iter()
-    }
-
-    /// The segment up to its end, or else to the last index entry at or below `upto`, with `most` index entries or fewer: a long log
-    /// has very many.
-    fn outline(&self, upto: Offset, most: usize) -> Self {
-        let (mut end, mut size, mut max_timestamp) = (self.end, self.size, self.max_timestamp);
-        let mut known = &self.index[..];
-        if upto < self.end {
-            let at = known.partition_point(|entry| entry.offset <= upto);
-            let cut = at.checked_sub(1).map(|at| known[at]);
-            (end, size, max_timestamp) = cut.map_or((self.base, 0, -1), |cut| {
-                (cut.offset, cut.position, cut.max_timestamp_before)
-            });
-            known = &known[..at.saturating_sub(1)];
-        }
-        let stride = known.len().div_ceil(most).max(1);
-        let index = known.iter().step_by(stride).copied().collect();
-        let only_holes_from = self.only_holes_from.map(|from| from.min(end));
-        Self::restore(self.id(), end, size, max_timestamp, only_holes_from, index)
-    }
-
-    /// Returns the offset and the position of the last batch at or below `offset` that the sparse index lists.
-    pub(super) fn indexed_at(&self, offset: Offset) -> (Offset, u64) {
-        let below = &self.index[..self.index.partition_point(|entry| entry.offset <= offset)];
-        below
-            .last()
-            .map_or((self.base, 0), |entry| (entry.offset, entry.position))
-    }
-
-    /// Nothing is written to it any more.
-    fn seal(&mut self) {
-        self.thin(SEALED_INDEX_INTERVAL);
-        self.index.shrink_to_fit();
-        self.recent = Vec::new();
-    }
-
-    /// Keeps every entry that is far enough from the one before, and at `least` so many bytes.
-    fn thin(&mut self, least: u64) {
-        // One in each cell, which doubles as the segment grows: however often this is done, none is left without.
-        let cell = (self.size / (ENTRIES as u64 / 2)).next_power_of_two();
-        let mut kept: Option<u64> = None;
-        self.index.retain(|entry| {
-            let keep = kept.is_none_or(|last| {
-                entry.position - last >= least && entry.position / cell > last / cell
-            });
-            if keep {
-                kept = Some(entry.position);
-            }
-            keep
-        });
-    }
-
-    /// Position of the last batch that is known to begin at or before `offset`.
-    fn floor(&self, offset: Offset) -> u64 {
-        let at = self.recent.partition_point(|&(base, _)| base <= offset);
-        let recent = self.recent[..at].last();
-        mutant!(MinBytesByIndex => recent = None);
-        if let Some(&(_, position)) = recent {
-            return position;
-        }
-        let at = self.index.partition_point(|entry| entry.offset <= offset);
-        self.index[..at].last().map_or(0, |entry| entry.position)
-    }
-
-    /// Where `offset` is in the file: exactly so near the end, and else to the index's interval.
-    fn position(&self, offset: Offset) -> u64 {
-        if offset >= self.end {
-            self.size
-        } else {
-            self.floor(offset)
-        }
-    }
-
-    /// The last index entry at or before `position`.
-    fn floor_position(&self, position: u64) -> Option<&IndexEntry> {
-        let at = self
-            .index
-            .partition_point(|entry| entry.position <= position);
-        self.index[..at].last()
-    }
-
-    /// An entry from which a record with a timestamp of at least `timestamp` is not far, if the segment
-    /// has one.
-    pub fn near_timestamp(&self, timestamp: i64) -> Option<&IndexEntry> {
-        if self.max_timestamp < timestamp {
-            return None;
-        }
-        mutant!(TimeBehindEqual => timestamp = timestamp + 1);
-        let at = self
-            .index
-            .partition_point(|entry| entry.max_timestamp_before < timestamp);
-        self.index[..at].last()
-    }
-}
+/// In the last two segments, a checkpoint keeps an entry for this many bytes, because their index files are yet to be written from it.
+const CHECKPOINT_INTERVAL: u64 = 256 << 10;
 
 /// When a new segment is begun.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -371,20 +125,27 @@ impl Segments {
 
     /// Adds a batch boundary to a segment's index, so that reads from `offset` on do not walk over the batches before it.
     pub(crate) fn index_boundary(&mut self, id: SegmentId, offset: Offset, position: u64) {
-        let is_inside = |it: &&mut Segment| it.id() == id && offset < it.end && position < it.size;
-        if let Some(segment) = self.0.iter_mut().find(is_inside)
-            && let Err(at) = segment.index.binary_search_by_key(&offset, |it| it.offset)
-            && at == segment.index.partition_point(|it| it.position < position)
-        {
-            // An upper bound, so that no search by time skips a record.
-            let next = segment.index.get(at).map(|it| it.max_timestamp_before);
-            let entry = IndexEntry {
-                offset,
-                position,
-                max_timestamp_before: next.unwrap_or(segment.max_timestamp),
-            };
-            segment.index.insert(at, entry);
+        if let Some(segment) = self.get_mut(id) {
+            segment.index_boundary(offset, position);
         }
+    }
+
+    /// Returns the segment with this name. Unstable.
+    #[doc(hidden)]
+    pub fn get(&self, id: SegmentId) -> Option<&Segment> {
+        Some(self.holding(id.base)).filter(|segment| segment.id() == id)
+    }
+
+    pub(crate) fn get_mut(&mut self, id: SegmentId) -> Option<&mut Segment> {
+        let at = self.0.binary_search_by_key(&id, Segment::id).ok()?;
+        Some(&mut self.0[at])
+    }
+
+    /// Returns the first sealed segment below `safe` that has at least `min_bytes`, and its index in memory.
+    pub(crate) fn without_index_file(&self, safe: Offset, min_bytes: u64) -> Option<&Segment> {
+        let sealed = self.0[..self.0.len() - 1].iter();
+        (sealed.take_while(|segment| segment.end <= safe))
+            .find(|segment| !segment.has_index_file() && segment.size >= min_bytes)
     }
 
     /// The segment that is appended to.
@@ -492,46 +253,18 @@ impl Segments {
         max_bytes: u32,
     ) -> (SegmentId, u64, u64, u64) {
         let segment = self.holding(from);
-        let near = segment.floor(from);
-        let affordable = near + u64::from(max_bytes);
-        let jump = if limit >= segment.end && affordable >= segment.size {
-            segment.size
-        } else {
-            let by_offset = segment.floor(limit);
-            let by_size = segment
-                .floor_position(affordable)
-                .map_or(0, |entry| entry.position);
-            by_offset.min(by_size)
-        };
+        let (near, jump) = segment.locate(from, limit, max_bytes);
         (segment.id(), near, jump, segment.size)
     }
 
     /// Returns the bytes of the batches that a plan yields, to within one interval of the index.
     pub(crate) fn bytes_of(&self, plan: &super::ReadPlan) -> u64 {
-        let segment = self.holding(plan.from);
-        let next = segment.index.get(
-            segment
-                .index
-                .partition_point(|entry| entry.offset <= plan.from),
-        );
-        plan.jump
-            .max(next.map_or(segment.size, |entry| entry.position))
-            - plan.near
+        self.holding(plan.from).bytes_of(plan)
     }
 
-    /// Up to which offset a read from `from` of `max_bytes` may go at most, in the segment that holds it.
+    /// Up to which offset a consumer's read from `from` of `max_bytes` may go at most, in the segment that holds it.
     pub fn reach(&self, from: Offset, max_bytes: u32) -> Offset {
-        let segment = self.holding(from);
-        let at = segment.index.partition_point(|entry| entry.offset <= from);
-        let Some(next) = segment.index.get(at) else {
-            return segment.end;
-        };
-        let most = next.position + u64::from(max_bytes.max(1));
-        let at = segment.index.partition_point(|entry| entry.position < most);
-        segment
-            .index
-            .get(at)
-            .map_or(segment.end, |entry| entry.offset)
+        self.holding(from).reach(from, max_bytes)
     }
 
     /// How many bytes lie from `from` to `limit`, or `most` if there are more: exactly near the end, and else to the index's
@@ -557,8 +290,21 @@ impl Segments {
     /// The table up to the last batch boundary that the sparse index knows at or below `flushed`, and that
     /// boundary. Each segment keeps `most` index entries or fewer.
     pub fn up_to(&self, flushed: Offset, most: usize) -> (Offset, Vec<Segment>) {
-        let kept = self.0.iter().take_while(|segment| segment.base <= flushed);
-        let kept: Vec<Segment> = kept.map(|segment| segment.outline(flushed, most)).collect();
+        self.outlines(flushed, |_| most)
+    }
+
+    /// As [`Self::up_to`], with the index entries that a checkpoint keeps.
+    pub(crate) fn for_checkpoint(&self, safe: Offset) -> (Offset, Vec<Segment>) {
+        let previous = self.holding(self.holding(safe).base - 1).base;
+        self.outlines(safe, |segment| match segment.base >= previous {
+            true => CHECKPOINT_ENTRIES.max((segment.size / CHECKPOINT_INTERVAL) as usize),
+            false => CHECKPOINT_ENTRIES,
+        })
+    }
+
+    fn outlines(&self, upto: Offset, most: impl Fn(&Segment) -> usize) -> (Offset, Vec<Segment>) {
+        let kept = self.0.iter().take_while(|segment| segment.base <= upto);
+        let kept = Vec::from_iter(kept.map(|segment| segment.outline(upto, most(segment))));
         let end = kept.last().map_or(self.0[0].base, |last| last.end);
         (end, kept)
     }

@@ -242,6 +242,12 @@ impl Node {
             Event::CorruptRange(log, range) => self.turn(now, out, |broker, turn| {
                 broker.replicas.table_mut().index_after(turn, log, range);
             }),
+            Event::OffsetIndexWritten(log, generation, segment) => {
+                self.turn(now, out, |broker, turn| {
+                    let table = broker.replicas.table_mut();
+                    table.on_offset_index_written(turn, log, generation, segment);
+                })
+            }
             Event::FetchThrottled(conn) => self.fetch_sessions.on_throttled(conn),
             Event::Found(finding) => {
                 self.turn(now, out, |broker, turn| broker.on_found(turn, finding))

@@ -8,7 +8,8 @@ use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::partition::Partition;
-use crate::ids::{BrokerId, Offset};
+use crate::ids::{BrokerId, LogId, Offset};
+use crate::log::ReadPlan;
 use crate::time::Time;
 use crate::turn::Turn;
 
@@ -82,6 +83,8 @@ pub(crate) struct LeaderThrottle {
     budget: Budget,
     /// Each follower waits only for the bytes up to its own last response, so followers take turns.
     paused_until: BTreeMap<BrokerId, u64>,
+    /// The last fetch offset of each follower that reads a segment with an index file.
+    fetch_offsets: BTreeMap<(BrokerId, LogId), Offset>,
 }
 
 impl LeaderThrottle {
@@ -99,6 +102,30 @@ impl LeaderThrottle {
     ) -> Option<u64> {
         partition.leading().filter(|_| offset < partition.hw())?;
         rate(turn, LEADER, partition, follower)
+    }
+
+    /// Returns the bytes to count for a plan. In a segment with an index file, only the driver knows where the response ends. The bytes of
+    /// the previous response count instead, which the fetch offset shows.
+    pub(crate) fn bytes_of(
+        &mut self,
+        follower: BrokerId,
+        partition: &Partition,
+        plan: &ReadPlan,
+    ) -> Option<u64> {
+        let (segments, key) = (&partition.log()?.segments, (follower, plan.log));
+        if !segments.get(plan.segment)?.has_index_file() {
+            self.fetch_offsets.remove(&key);
+        } else if let Some(previous) = self.fetch_offsets.insert(key, plan.from) {
+            // The follower may have fetched without a throttle in between.
+            let most = plan.max_bytes.max(partition.settings.max_message_bytes);
+            return Some(segments.bytes_between(previous, plan.from, most.into()));
+        }
+        Some(segments.bytes_of(plan))
+    }
+
+    /// Forgets the fetch offsets, once the broker has no rate.
+    pub(crate) fn on_unset(&mut self) {
+        self.fetch_offsets.clear();
     }
 
     /// Returns when `follower` gets throttled records again, if that is not now.

@@ -19,6 +19,7 @@ mod fetch_sessions;
 mod groups;
 mod guidance;
 mod holes;
+mod index_files;
 mod internal_topics;
 mod judges;
 mod leader;

@@ -3,7 +3,7 @@
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::{Bytes, BytesMut};
 
@@ -37,6 +37,8 @@ struct Inner {
     file: tree::FileRef,
     writable: bool,
     is_direct: AtomicBool,
+    /// The inode's errors that precede this open file, or that it has reported.
+    seen_errors: AtomicU64,
     path: PathBuf,
 }
 
@@ -47,12 +49,13 @@ impl File {
     /// `NotFound`, `AlreadyExists` for [`Open::CreateNew`], or the disk is full.
     pub async fn open(path: &Path, how: Open) -> io::Result<Self> {
         let file = act("open", path, |machine| find_or_create(machine, path, how)).await?;
-        let writable = how != Open::Read;
+        let (writable, errors) = (how != Open::Read, tree::lock(&file).errors);
         Ok(Self(Arc::new(Inner {
             machine: machine::current(),
             file,
             writable,
             is_direct: AtomicBool::new(false),
+            seen_errors: AtomicU64::new(errors),
             path: path.to_path_buf(),
         })))
     }
@@ -241,15 +244,19 @@ impl File {
     ///
     /// # Errors
     /// A seeded EIO: what it covered can still be read, but is never durable, whatever a later sync says. Never try
-    /// again over the same bytes.
+    /// again over the same bytes. The next sync through each other file that was open then fails too.
     pub async fn sync(&self) -> io::Result<()> {
         let mark = tree::lock(&self.0.file).mark();
-        if sync_wait(&self.0.machine).await {
-            tree::lock(&self.0.file).synced(mark);
-            Ok(())
+        let has_succeeded = sync_wait(&self.0.machine).await;
+        let mut inode = tree::lock(&self.0.file);
+        if has_succeeded {
+            inode.synced(mark);
         } else {
-            tree::lock(&self.0.file).sync_failed(mark);
-            Err(self.failed("sync", error(errno::EIO)))
+            inode.sync_failed(mark);
+        }
+        match self.0.seen_errors.swap(inode.errors, Ordering::Relaxed) == inode.errors {
+            true => Ok(()),
+            false => Err(self.failed("sync", error(errno::EIO))),
         }
     }
 

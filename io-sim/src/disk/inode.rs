@@ -61,6 +61,8 @@ pub(crate) struct Inode {
     next: u64,
     /// The file has blocks up to here, even if it is shorter.
     allocated: u64,
+    /// The fsyncs that have failed. Each open file reports them once, as on Linux.
+    pub(crate) errors: u64,
 }
 
 impl Inode {
@@ -170,6 +172,7 @@ impl Inode {
 
     /// A sync failed: the kernel has marked the pages it covered as clean.
     pub(crate) fn sync_failed(&mut self, mark: u64) {
+        self.errors += 1;
         for pending in self
             .pending
             .iter_mut()

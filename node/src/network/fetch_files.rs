@@ -10,7 +10,7 @@ use highwater_core::{ErrorCode, Fault, LogEvent};
 
 use super::response_budget::{PinnedFile, ResponseBudget};
 use crate::runtime::Sender;
-use crate::storage::ranges::{Check, Unreadable};
+use crate::storage::ranges::{Lookup, Unreadable};
 use crate::storage::{Completion, InUse, Indexes, Storage, lack};
 
 /// The files that a fetch response is sent from.
@@ -18,8 +18,8 @@ use crate::storage::{Completion, InUse, Indexes, Storage, lack};
 pub(crate) struct Files {
     /// The file of each plan.
     pub(crate) segments: Vec<PinnedFile>,
-    /// The checks that batches must pass before they are sent, each with the number of its plan.
-    pub(crate) checks: BTreeMap<usize, Check>,
+    /// The index files and checks that batches need before they are sent, each with the number of its plan.
+    pub(crate) lookups: BTreeMap<usize, Lookup>,
     /// The indexes with further aborted transactions, each with the number of its plan.
     pub(crate) indexes: Vec<(usize, Indexes)>,
     /// Keeps the logs that another broker reads from being truncated.
@@ -34,7 +34,7 @@ impl Files {
     pub(crate) fn new(completions: Sender<Completion>) -> Self {
         Self {
             segments: Vec::new(),
-            checks: BTreeMap::new(),
+            lookups: BTreeMap::new(),
             indexes: Vec::new(),
             in_use: Vec::new(),
             unopened: Vec::new(),

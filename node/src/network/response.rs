@@ -161,7 +161,7 @@ impl RecordSender<'_> {
         files.open(&reply.plans).await;
         let Files {
             segments,
-            checks,
+            lookups,
             indexes,
             in_use,
             completions,
@@ -175,7 +175,7 @@ impl RecordSender<'_> {
             }
             let found = self
                 .ranges
-                .resolve(&reply.plans, |at| opened[at], checks, reply.max_bytes)
+                .resolve(&reply.plans, |at| opened[at], lookups, reply.max_bytes)
                 .await?;
             refuse_unreadable(&mut reply, &found, &opened, &completions);
             let bytes = found.iter().flatten().map(Extent::len).sum::<u64>()

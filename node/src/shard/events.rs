@@ -98,6 +98,9 @@ impl Shard {
                 Outcome::TrimEnded(log, stored) => CoreEvent::TrimEnded(log, stored),
                 Outcome::WritesBlocked(log, lack) => CoreEvent::WritesBlocked(log, lack),
                 Outcome::Found(finding) => CoreEvent::Found(finding),
+                Outcome::OffsetIndexWritten(log, generation, segment) => {
+                    CoreEvent::OffsetIndexWritten(log, generation, segment)
+                }
                 Outcome::CorruptRange(log, range) => CoreEvent::CorruptRange(log, range),
             };
             self.handle_at(now, event);

@@ -140,13 +140,26 @@ impl Shard {
                 );
             }
             Effect::Scan(read, scan) => {
-                let check = self.storage.check_for(&scan.plan, &self.node);
-                self.storage.scan(read, *scan, check);
+                let lookup = self.storage.lookup_for(&scan.plan, &self.node);
+                self.storage.scan(read, *scan, lookup);
             }
             Effect::Read(read, plan) => {
-                let check = self.storage.check_for(&plan, &self.node);
-                self.storage.read(read, plan, check);
+                let lookup = self.storage.lookup_for(&plan, &self.node);
+                self.storage.read(read, plan, lookup);
             }
+            Effect::Search(read, plan, timestamp) => {
+                let mut lookup = self.storage.lookup_for(&plan, &self.node);
+                lookup.timestamp = Some(timestamp);
+                self.storage.read(read, plan, lookup);
+            }
+            Effect::WriteOffsetIndex {
+                log,
+                generation,
+                segment,
+                bytes,
+            } => self
+                .storage
+                .write_offset_index(log, generation, segment, bytes),
             Effect::Demand {
                 topic_id,
                 topic,

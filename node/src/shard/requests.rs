@@ -130,10 +130,10 @@ impl Shard {
         };
         match Files::pin(&self.storage, &mut reply, origin, &self.unsent) {
             Some(mut files) => {
-                let checks = reply.plans.iter().enumerate().filter_map(|(at, plan)| {
-                    Some((at, self.storage.check_for_fetch(plan, origin, &self.node)?))
+                let lookups = reply.plans.iter().enumerate().filter_map(|(at, plan)| {
+                    Some((at, self.storage.lookup_for_fetch(plan, origin, &self.node)?))
                 });
-                files.checks.extend(checks);
+                files.lookups.extend(lookups);
                 self.answer(id, answer(reply, files));
             }
             None => drop(self.connections.remove(&id.conn)),

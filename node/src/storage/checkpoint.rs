@@ -141,7 +141,11 @@ async fn reuse(from: &Path, to: &Path, folder: &Path) -> io::Result<()> {
 /// The oldest first: what is left after a crash has no gap.
 async fn remove_segments(folder: &Path, gone: &[SegmentId]) -> io::Result<()> {
     for segment in gone {
-        for name in [segment.to_string(), segment.index_name()] {
+        for name in [
+            segment.to_string(),
+            segment.index_name(),
+            super::offset_index::file_name(*segment),
+        ] {
             match disk::remove_file(&folder.join(name)).await {
                 Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
                 _ => {}

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use highwater_core::live::{CorruptRange, Sign};
 use highwater_core::log::ReadPlan;
 use highwater_core::share::Scanned;
-use highwater_core::{Fault, Lack, LogEvent, LogId, Offset, ReadId};
+use highwater_core::{Fault, Gen, Lack, LogEvent, LogId, Offset, ReadId, SegmentId};
 
 use super::Storage;
 use super::blocked_tail::TailAttempt;
@@ -31,6 +31,8 @@ pub(crate) enum Completion {
     TailAttempt(TailAttempt),
     /// The scrubber has found where intact batches follow corrupt ones.
     CorruptRange(LogId, CorruptRange),
+    /// With its segment, if the index file is durable.
+    OffsetIndexWritten(LogId, Gen, Option<SegmentId>),
     /// The quarantined directories have changed.
     Found(Sign),
     /// The writes that were left to the operating system must be fsynced now.
@@ -55,6 +57,7 @@ pub(crate) enum Outcome {
     TrimEnded(LogId, Option<Offset>),
     WritesBlocked(LogId, Lack),
     CorruptRange(LogId, CorruptRange),
+    OffsetIndexWritten(LogId, Gen, Option<SegmentId>),
     Found(Sign),
 }
 
@@ -93,6 +96,9 @@ impl Storage {
             Completion::TrimEnded(_) => Vec::new(),
             Completion::TailAttempt(attempt) => Vec::from_iter(self.on_tail_attempt(&attempt)),
             Completion::CorruptRange(id, range) => vec![Outcome::CorruptRange(id, range)],
+            Completion::OffsetIndexWritten(id, generation, segment) => {
+                vec![Outcome::OffsetIndexWritten(id, generation, segment)]
+            }
             Completion::Found(finding) => vec![Outcome::Found(finding)],
             Completion::FlushDue => {
                 self.directory.commits.schedule_deferred(&mut self.logs);

@@ -13,6 +13,7 @@ pub(crate) mod audit;
 mod backlog;
 mod blocked_tail;
 pub(crate) mod bookmark;
+pub(crate) mod cache;
 mod checkpoint;
 pub(crate) mod claim;
 mod closed_range;
@@ -31,6 +32,7 @@ pub(crate) mod incarnations;
 mod journal;
 mod lifecycle;
 mod log_files;
+mod offset_index;
 mod open;
 mod open_segment;
 mod overlay;
@@ -82,6 +84,8 @@ use files::OpenFiles;
 pub(crate) use folders::{HELD, holds_logs};
 pub use journal::Journaled;
 pub(crate) use log_files::{InUse, truncation_waits_for};
+pub(crate) use offset_index::IndexFile;
+use offset_index::IndexFiles;
 use open::Opener;
 pub(crate) use open_segment::OpenSegment;
 pub(crate) use reader::SegmentSource;
@@ -136,6 +140,7 @@ pub(crate) struct Storage {
     directory: DataDirectory,
     writer: Writer,
     files: OpenFiles,
+    index_files: Arc<IndexFiles>,
     opener: Opener,
     checkpoints: Checkpoints,
     /// Lets one read at a time decompress, because a small batch can expand to a large one.
@@ -156,6 +161,7 @@ impl Storage {
             directory: DataDirectory::new(&options, &background, &completions),
             writer: Writer::new(io_threads, options.open_files, &completions),
             files: OpenFiles::new(options.open_files),
+            index_files: IndexFiles::new(data, &opener),
             checkpoints: Checkpoints::start(background, opener.history.clone()),
             opener,
             decompression: Arc::new(Semaphore::new(1)),
@@ -288,12 +294,16 @@ impl Storage {
 
 /// Replaces the file at `path` in one step: a crash leaves the old content or the new.
 pub(crate) async fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let new = path.with_extension("new");
-    let file = File::open(&new, Open::Create).await?;
+    replace_through(&path.with_extension("new"), path, bytes).await
+}
+
+/// As [`replace`], with the name of the temporary file.
+async fn replace_through(new: &Path, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let file = File::open(new, Open::Create).await?;
     file.set_len(0).await?;
     file.write_at(0, &[IoSlice::new(bytes)]).await?;
     file.sync().await?;
-    disk::rename(&new, path).await?;
+    disk::rename(new, path).await?;
     let directory = path
         .parent()
         .ok_or_else(|| io::Error::from(io::ErrorKind::InvalidInput))?;

@@ -51,7 +51,7 @@ pub(crate) struct Opener {
     pub(super) works: Pool,
     /// Open the logs of a start that has many, because each read of an uncached directory blocks its thread.
     startup_threads: Pool,
-    turns: Turns,
+    pub(super) turns: Turns,
     pub(super) backlog: Backlog,
     pub(super) history: History,
     /// Set once the names of the directories that the start has found are durable.

@@ -9,7 +9,7 @@ use highwater_core::mutant;
 use highwater_core::records::{HEADER_LEN, Header, Range, Step, Walk};
 use highwater_core::{LogEvent, LogId, SegmentId};
 
-use super::OpenSegment;
+use super::{IndexFile, OpenSegment};
 use crate::io::disk;
 use crate::storage::Completion;
 
@@ -75,9 +75,29 @@ impl fmt::Display for Unreadable {
 
 impl std::error::Error for Unreadable {}
 
+/// What it takes to find and verify the batches of a plan.
+#[derive(Debug, Default)]
+pub(crate) struct Lookup {
+    pub(super) check: Option<Check>,
+    pub(super) index: Option<IndexFile>,
+    /// Leading batches whose records are all older may be skipped.
+    pub(crate) timestamp: Option<i64>,
+}
+
+impl Lookup {
+    /// Narrows a plan by the segment's index file, if it has one.
+    pub(super) async fn seek(&mut self, plan: &mut ReadPlan, file: &OpenSegment) -> io::Result<()> {
+        let Some(index) = &self.index else {
+            return Ok(());
+        };
+        let scrub = self.check.as_mut().map(|check| &mut check.scrub);
+        Box::pin(index.seek(plan, self.timestamp, scrub, file)).await
+    }
+}
+
 /// The verification that the batches of a plan must pass before they are sent.
 #[derive(Debug)]
-pub(crate) struct Check {
+pub(super) struct Check {
     pub(super) scrub: Scrub,
     /// Bytes that have passed before need not pass again.
     pub(super) is_once_enough: bool,
@@ -160,7 +180,7 @@ impl Ranges {
         &mut self,
         plans: &[ReadPlan],
         file_of: impl Fn(usize) -> Option<&'a OpenSegment>,
-        mut checks: BTreeMap<usize, Check>,
+        mut lookups: BTreeMap<usize, Lookup>,
         max_bytes: u32,
     ) -> io::Result<Vec<Option<Extent>>> {
         let mut left = max_bytes;
@@ -182,7 +202,8 @@ impl Ranges {
                 max_bytes: plan.max_bytes.min(left),
                 ..plan.clone()
             };
-            let extent = match find(within, ends.get(&plan.log), checks.remove(&at), file).await {
+            let lookup = lookups.remove(&at).unwrap_or_default();
+            let extent = match find(within, ends.get(&plan.log), lookup, file).await {
                 Err(error) if disk::has_failed(&error) => None,
                 found => found?,
             };
@@ -210,7 +231,7 @@ impl Ranges {
 async fn find(
     mut plan: ReadPlan,
     ended: Option<&(SegmentId, u64)>,
-    mut check: Option<Check>,
+    mut lookup: Lookup,
     file: &OpenSegment,
 ) -> io::Result<Option<Extent>> {
     // An answer tells its length first: bytes that turn out to be missing end the connection.
@@ -230,15 +251,16 @@ async fn find(
         let next = Header::parse(&file.read_at(end, HEADER_LEN).await?);
         if next.is_some_and(|next| next.base_offset == plan.from) {
             plan.near = end;
-            if let Some(check) = &mut check {
+            if let Some(check) = &mut lookup.check {
                 check.scrub.start_at(end);
             }
         }
     }
+    lookup.seek(&mut plan, file).await?;
     let (near, max_bytes) = (plan.near, plan.max_bytes);
     let mut steps = Walk::new(plan, max_bytes);
     let found = walk(&mut steps, file).await?;
-    let mut range = match check {
+    let mut range = match lookup.check {
         Some(check) => check.run(near, found, file).await?,
         None => found,
     };
@@ -280,7 +302,13 @@ pub(crate) async fn intact_part(
 
 /// Feeds a walk from a file.
 pub(crate) async fn walk(walk: &mut Walk, file: &OpenSegment) -> io::Result<Range> {
+    let mut steps = 0_u32;
     loop {
+        // A read from the page cache does not yield, and without an index the walk may cover a whole segment.
+        steps += 1;
+        if steps.is_multiple_of(256) {
+            crate::io::task::yield_now().await;
+        }
         match walk.step() {
             Step::Done(range) => return Ok(range),
             Step::Read { position, len } => walk.feed(&file.read_at(position, len).await?),

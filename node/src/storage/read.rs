@@ -13,7 +13,7 @@ use highwater_core::share::{Scan, Scanned};
 use highwater_core::{Fault, LogEvent, LogId, Node, ReadId, SegmentId};
 
 use super::exhaustion::RETRY_BACKOFF;
-use super::ranges::{Check, Unreadable, intact_part, walk};
+use super::ranges::{Check, Lookup, Unreadable, intact_part, walk};
 use super::{Completion, InUse, LazyFile, OpenSegment, SegmentSource, Storage, lack};
 use crate::io::{buggify_delay, clock, task};
 use crate::runtime::Sender;
@@ -51,21 +51,46 @@ impl Storage {
     /// Returns the check that a read must pass, unless this process wrote its batches and knows of no corruption in the log.
     ///
     /// Recovery does not read below the checkpoint, and the scrubber may come hours after a restarted replica is elected.
-    pub(crate) fn check_for(&self, plan: &ReadPlan, node: &Node) -> Option<Scrub> {
+    fn check_for(&self, plan: &ReadPlan, node: &Node) -> Option<Scrub> {
         let partition = node.partition(plan.log)?;
         let is_needed = plan.from < self.logs.recovered_end(plan.log) || partition.is_corrupt();
         mutant!(RecoveredBatchesUnverified => is_needed = false);
         partition.log().filter(|_| is_needed)?.scrub_for(plan)
     }
 
-    /// Like [`Self::check_for`], and also verifies the committed batches that a follower copies to catch up. The follower would reject a
-    /// corrupt one for ever, and cannot tell the leader why.
-    pub(crate) fn check_for_fetch(
+    /// Returns what a read of the core needs beside its plan.
+    pub(crate) fn lookup_for(&self, plan: &ReadPlan, node: &Node) -> Lookup {
+        Lookup {
+            check: self.check_for(plan, node).map(|scrub| Check {
+                scrub,
+                is_once_enough: false,
+            }),
+            index: self.index_file(plan.log, plan.segment, node),
+            timestamp: None,
+        }
+    }
+
+    /// Returns what a fetch needs beside its plan, or `None` if that is nothing.
+    pub(crate) fn lookup_for_fetch(
         &self,
         plan: &ReadPlan,
         origin: Origin,
         node: &Node,
-    ) -> Option<Check> {
+    ) -> Option<Lookup> {
+        let (check, index) = (
+            self.check_for_fetch(plan, origin, node),
+            self.index_file(plan.log, plan.segment, node),
+        );
+        (check.is_some() || index.is_some()).then_some(Lookup {
+            check,
+            index,
+            timestamp: None,
+        })
+    }
+
+    /// Like [`Self::check_for`], and also verifies the committed batches that a follower copies to catch up. The follower would reject a
+    /// corrupt one for ever, and cannot tell the leader why.
+    fn check_for_fetch(&self, plan: &ReadPlan, origin: Origin, node: &Node) -> Option<Check> {
         let partition = node.partition(plan.log)?;
         let scrub = if origin == Origin::Broker && plan.from < partition.hw() {
             partition.log()?.scrub_for(plan)
@@ -79,9 +104,9 @@ impl Storage {
     }
 
     /// Starts a read of the core.
-    pub(crate) fn read(&self, read: ReadId, plan: ReadPlan, check: Option<Scrub>) {
+    pub(crate) fn read(&self, read: ReadId, plan: ReadPlan, lookup: Lookup) {
         let (id, completions, in_use) = (plan.log, self.completions(), self.hold(plan.log));
-        let bytes = self.read_batches(plan.clone(), check, true);
+        let bytes = self.read_batches(plan.clone(), lookup, true);
         task::spawn(async move {
             let completion = match bytes.await {
                 Ok(bytes) => Completion::Read(read, bytes),
@@ -106,15 +131,10 @@ impl Storage {
     }
 
     /// Starts a read for a share group. After a failure the result is empty, and the core tries again.
-    pub(crate) fn scan(
-        &self,
-        read: ReadId,
-        Scan { plan, has_records }: Scan,
-        check: Option<Scrub>,
-    ) {
+    pub(crate) fn scan(&self, read: ReadId, Scan { plan, has_records }: Scan, lookup: Lookup) {
         let (completions, in_use) = (self.completions(), self.hold(plan.log));
         let (indexes, unreadable) = (self.unlisted(&plan), Unreadable::at(&plan));
-        let bytes = self.read_batches(plan, check, has_records);
+        let bytes = self.read_batches(plan, lookup, has_records);
         task::spawn(async move {
             let bytes = bytes.await;
             if bytes
@@ -138,8 +158,8 @@ impl Storage {
     /// Reads the whole batches that a plan allows and decompresses them, or reads only their headers.
     fn read_batches(
         &self,
-        plan: ReadPlan,
-        check: Option<Scrub>,
+        mut plan: ReadPlan,
+        mut lookup: Lookup,
         has_records: bool,
     ) -> impl Future<Output = io::Result<Bytes>> + use<> {
         let file = self.file(plan.log, plan.segment);
@@ -148,8 +168,9 @@ impl Storage {
         async move {
             let (file, max_bytes) = (file.ok_or(ErrorKind::NotFound)?, plan.max_bytes);
             let file = file.open().await?;
+            lookup.seek(&mut plan, file).await?;
             let range = walk(&mut Walk::new(plan, max_bytes), file).await?;
-            let range = intact_part(range, check, file).await?;
+            let range = intact_part(range, lookup.check.map(|check| check.scrub), file).await?;
             if !has_records {
                 return read_headers(file, range).await;
             }

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use highwater_core::log::{Segment, Transactions};
+use highwater_core::log::Segment;
 use highwater_core::mutant;
 use highwater_core::probe;
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step};
@@ -15,7 +15,7 @@ use highwater_core::{Fault, Offset, SegmentId, TXN_INDEX};
 use super::checkpoint::{FILE as CHECKPOINT, read_mark, remove_mark};
 use super::journal::JournalId;
 use super::parallel::in_parallel;
-use super::{compact, replace, rollback, start_file};
+use super::{compact, offset_index, replace, rollback, start_file};
 use crate::io::disk::{self, File, Open};
 use crate::io::{entropy, task};
 
@@ -164,9 +164,9 @@ pub(super) async fn begin_anew(folder: PathBuf, checkpoint: Bytes) -> io::Result
     for file in segments_among(&entries) {
         disk::remove_file(&folder.join(file.id.to_string())).await?;
     }
-    remove_strays(&folder, &Transactions::default()).await?;
-    disk::sync_dir(&folder).await?;
     let recovered = Recovered::from_checkpoint(checkpoint).expect("it describes an empty log");
+    remove_strays(&folder, &recovered).await?;
+    disk::sync_dir(&folder).await?;
     Ok(Ok(OpenedFolder::new(folder, recovered)))
 }
 
@@ -190,13 +190,20 @@ fn segments_among(entries: &[disk::Entry]) -> Vec<SegmentFile> {
     entries.iter().filter_map(segment).collect()
 }
 
-/// Removes what a crash has left of files that were being written, and transaction indexes that the log does not count on.
+/// Removes what a crash has left of files that were being written, and indexes that the log does not count on.
 /// Also removes the journal id, so that no replay overwrites what is appended from now on.
-async fn remove_strays(folder: &Path, transactions: &Transactions) -> io::Result<()> {
-    let indexes = transactions.all_indexed();
-    let indexes: BTreeSet<String> = indexes.map(|piece| piece.segment.index_name()).collect();
+async fn remove_strays(folder: &Path, recovered: &Recovered) -> io::Result<()> {
+    let of_transactions = recovered
+        .transactions
+        .all_indexed()
+        .map(|piece| piece.segment.index_name());
+    let with_file = recovered.segments.iter().filter(|it| it.has_index_file());
+    let indexes = BTreeSet::from_iter(
+        of_transactions.chain(with_file.map(|it| offset_index::file_name(it.id()))),
+    );
     for disk::Entry { name, dir, .. } in disk::list(folder).await? {
-        let stale = name.ends_with(TXN_INDEX) && !indexes.contains(&name);
+        let is_index = name.ends_with(TXN_INDEX) || name.ends_with(offset_index::SUFFIX);
+        let stale = is_index && !indexes.contains(&name);
         // A checkpoint that is being written is nobody else's.
         let of_segment = name.starts_with(|first: char| first.is_ascii_digit());
         let is_compacting = name.ends_with(compact::UNFINISHED);
@@ -237,11 +244,10 @@ async fn settle(
     for file in gone.into_iter().chain(later.into_iter().rev()) {
         disk::remove_file(&folder.join(file.id.to_string())).await?;
     }
-    remove_strays(folder, &recovered.transactions).await?;
+    remove_strays(folder, recovered).await?;
     let mut works = Vec::new();
-    for segment in recovered.segments.iter() {
-        let file = files.iter().find(|file| file.id == segment.id());
-        if let Some(file) = file.filter(|file| file.id >= from.0) {
+    for segment in recovered.segments.iter().filter(|it| it.id() >= from.0) {
+        if let Some(file) = files.iter().find(|file| file.id == segment.id()) {
             let vouched = if file.id == from.0 { from.1 } else { 0 };
             let start = vouched.max(durable_bytes(segment, recovered.committed));
             let path = folder.join(file.id.to_string());

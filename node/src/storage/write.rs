@@ -34,6 +34,9 @@ const OVERDUE: Duration = Duration::from_secs(1);
 /// This many writes are worth a thread switch, however small they are.
 const MIN_OFFLOADED_WRITES: usize = 8;
 
+/// The copy of this many bytes costs the caller more than a thread switch, so they skip the tail and an I/O thread copies them.
+const MIN_OFFLOADED_COPY: u64 = 24 << 10;
+
 /// A task takes further writes until it has this many bytes, because each task may cost a wake-up of a thread.
 const TASK_BYTES: u64 = 256 << 10;
 
@@ -288,7 +291,8 @@ impl Storage {
         } else {
             &self.writer.descriptors
         };
-        if is_small
+        let fits_tail = is_small && (bytes < MIN_OFFLOADED_COPY || self.writer.threads.is_empty());
+        if fits_tail
             && behind.accepts(&log.files, segment, position + bytes)
             && let Some(file) = log.files.tail.file(segment).or_else(open_file)
             // A tail keeps its descriptor open.
@@ -307,7 +311,7 @@ impl Storage {
         let allocate =
             || Allocation::plan(&log.files, (segment, position + bytes), bytes, free_space);
         Step::Write(Write {
-            allocation: is_small.then(allocate).flatten(),
+            allocation: fits_tail.then(allocate).flatten(),
             run,
             file: self.files.get((id, segment), log),
             in_use: log.files.hold(),

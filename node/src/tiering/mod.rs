@@ -1,6 +1,5 @@
 //! Carries out the core's operations on the object store, on a thread of their own so that a slow store delays nothing else.
 
-mod cache;
 mod inventory;
 mod markers;
 mod read;

@@ -13,10 +13,10 @@ use highwater_core::remote::{
 };
 use tokio::sync::Semaphore;
 
-use super::cache::{Cache, Slot};
 use super::convert;
 use crate::io::store::{Entry, Store};
 use crate::io::{clock, task};
+use crate::storage::cache;
 
 /// The downloads that run at a time. Each has a connection.
 const MAX_DOWNLOADS: usize = 16;
@@ -31,6 +31,8 @@ const ENTRY_BYTES: u64 = 512;
 const MAX_IDLE: Duration = Duration::from_secs(20);
 
 type ChunkKey = (Arc<str>, usize);
+type Cache<K, V> = cache::Cache<K, Result<V, RemoteError>>;
+type Slot<V> = cache::Slot<Result<V, RemoteError>>;
 
 #[derive(Debug)]
 pub(super) struct Reader {

@@ -10,7 +10,7 @@ use highwater_core::{LogEvent, Node};
 use super::convert;
 use crate::io::store::{self, Store};
 use crate::runtime::Sender;
-use crate::storage::{Completion, Indexes, SegmentSource, Storage};
+use crate::storage::{Completion, IndexFile, Indexes, SegmentSource, Storage};
 
 /// The bytes that are read from the segment at a time.
 const READ_BYTES: usize = 256 << 10;
@@ -23,6 +23,7 @@ pub(super) struct UploadSource {
     completions: Sender<Completion>,
     /// The segment's offset index, if corrupt batches go into the object as they are.
     corrupt_segment_index: Option<Vec<IndexEntry>>,
+    index_file: Option<IndexFile>,
 }
 
 impl UploadSource {
@@ -37,6 +38,8 @@ impl UploadSource {
             indexes: storage.indexes(upload.log, upload.indexed.clone())?,
             completions: storage.completions(),
             corrupt_segment_index: corrupt_segment.map(|it| it.index().copied().collect()),
+            index_file: corrupt_segment
+                .and_then(|it| storage.index_file(upload.log, it.id(), node)),
         })
     }
 }
@@ -60,10 +63,19 @@ pub(super) async fn upload(
 async fn copy(
     object: &mut store::Upload,
     plan: &Upload,
-    source: UploadSource,
+    mut source: UploadSource,
     chunk_bytes: u32,
 ) -> Result<RemoteSegment, RemoteError> {
     let local = |error: io::Error| RemoteError::new(Cause::Local, error.to_string());
+    if let Some((entries, file)) = source
+        .corrupt_segment_index
+        .as_mut()
+        .zip(source.index_file.as_ref())
+    {
+        let unreadable = || RemoteError::new(Cause::Local, "the offset index is not readable");
+        entries.extend(file.load().await.ok_or_else(unreadable)?.0);
+        entries.sort_by_key(|entry| entry.position);
+    }
     let mut writer = ObjectWriter::new(
         plan,
         &source.indexes.read().await.map_err(local)?,

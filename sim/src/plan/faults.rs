@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The driver's buggify sites, each with the highest rate per million at which a cluster still makes progress. A seed
 /// divides the rate by 1, 2, 4 or 8.
-pub(crate) const SITES: [(&str, u32); 14] = [
+pub(crate) const SITES: [(&str, u32); 16] = [
     ("journal-commit-refused", 250_000),
     ("late-journal-retirement", 500_000),
     ("late-fsync-completion", 50_000),
@@ -19,6 +19,8 @@ pub(crate) const SITES: [(&str, u32); 14] = [
     ("slow-main-thread", 100_000),
     ("descriptor-budget-spent", 2_000_000),
     ("watch-refused", 1_000_000),
+    ("offset-index-corrupt", 4_000_000),
+    ("offset-index-evicted", 250_000),
 ];
 
 /// A fault that the nemesis brings about.

@@ -4,6 +4,7 @@
 mod corruption;
 mod deletion;
 mod forks;
+mod index_files;
 mod moves;
 mod overload;
 mod put_back;

@@ -392,3 +392,26 @@ fn a_leaders_throttle_is_shared_by_its_new_followers_and_spares_the_isr() {
         );
     });
 }
+
+/// A fetch of 1 MiB gets one batch of half that size, which the core cannot see in a segment with an index file.
+#[test]
+fn a_leaders_throttle_counts_the_bytes_of_segments_with_index_files() {
+    let simulation = Simulation::new()
+        .seeds(1)
+        .time_limit(300 * SECOND)
+        .topic("t", 1);
+    simulation
+        .configure(|settings| settings.config.segment_bytes = 6_000_000)
+        .run(async |cluster| {
+            move_to(&cluster, &[1]).await;
+            for _ in 0..21 {
+                cluster.produce("t", "key", vec![7; 550_000]).await;
+            }
+            set_rate(&cluster, "leader.replication.throttled.rate", 1_000_000).await;
+            sleep(2 * SECOND).await;
+            let began = now();
+            move_to(&cluster, &[1, 2]).await;
+            let took = now() - began;
+            assert!((10..15).contains(&took.as_secs()), "{took:?}");
+        });
+}

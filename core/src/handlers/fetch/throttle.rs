@@ -60,13 +60,16 @@ impl Throttled {
         request: &FetchRequest,
         ready: &Ready,
     ) {
+        let Some(follower) = self.follower else {
+            return throttle.on_unset();
+        };
         let plans = (ready.reply.plans.iter()).filter(|plan| self.logs.contains(&plan.log));
         let mut sizes =
-            plans.filter_map(|plan| Some(replicas.get(plan.log)?.log()?.segments.bytes_of(plan)));
+            plans.filter_map(|plan| throttle.bytes_of(follower, replicas.get(plan.log)?, plan));
         // Only the first batch can exceed the response's limit.
         let first = sizes.next().unwrap_or(0);
         let bytes = (first + sizes.sum::<u64>()).min(wanted(request.max_bytes).max(first));
-        if let Some(follower) = replica(request).filter(|_| bytes > 0) {
+        if bytes > 0 {
             throttle.charge(follower, turn.now.mono, bytes, self.rate);
         }
     }

@@ -17,7 +17,9 @@ pub(crate) fn consequence(key: &str, flush: FlushPolicy) -> Option<&'static str>
             "this broker runs with flush=os, so it acknowledges records before an fsync"
         }
         "file.delete.delay.ms" => "deleted segments are removed at once",
-        "index.interval.bytes" | "segment.index.bytes" => "offset indexes are kept in memory",
+        "index.interval.bytes" | "segment.index.bytes" => {
+            "the broker sizes its offset indexes itself"
+        }
         "preallocate" => "segment files are not preallocated",
         "segment.jitter.ms" => "segments roll without jitter",
         _ => return None,

@@ -130,7 +130,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Int(0, MAX_INT),
         "4096",
         &["log.index.interval.bytes"],
-        "Has no effect: offset indexes are kept in memory, with one entry per 4 KiB.",
+        "Has no effect: the broker spaces the entries of its offset indexes itself.",
     ),
     config(
         "leader.replication.throttled.replicas",
@@ -288,7 +288,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Int(4, MAX_INT),
         "10485760",
         &["log.index.size.max.bytes"],
-        "Has no effect: offset indexes are kept in memory.",
+        "Has no effect: the broker sizes its offset indexes itself.",
     ),
     config(
         "segment.jitter.ms",

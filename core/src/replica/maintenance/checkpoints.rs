@@ -57,6 +57,10 @@ pub(in crate::replica) struct Checkpoints {
     commit_point: Offset,
     /// The log start offset on stable storage, while the checkpoint with a later one has not been written.
     pub(super) stored_start: Option<Offset>,
+    /// An index file is being written.
+    pub(super) is_writing_index: bool,
+    /// The index files that were written since the last checkpoint, which still has their entries.
+    pub(super) new_index_files: u32,
 }
 
 impl Checkpoints {
@@ -68,6 +72,7 @@ impl Checkpoints {
             (self.appended_bytes, self.recovered_end) = (read_bytes, Some(log.end()));
         }
         self.stored_start = None;
+        (self.is_writing_index, self.new_index_files) = (false, 0);
         self.covered_epoch = log.epochs.at(covered - 1).unwrap_or(0);
         self.unchecked_epoch = log.last_epoch().filter(|last| *last > self.covered_epoch);
         let active = log.segments.active().base;
@@ -110,8 +115,14 @@ impl Checkpoints {
     /// Records that a checkpoint was taken, which reaches into `epoch`.
     pub(in crate::replica) fn on_taken(&mut self, covers_log: bool, epoch: Epoch) {
         self.covered_epoch = epoch;
-        self.covers_log = covers_log;
+        (self.covers_log, self.new_index_files) = (covers_log, 0);
         (self.appended_bytes, self.sweeps, self.recovered_end) = (0, 0, None);
+    }
+
+    /// Records that a segment's index has moved to its file. Recovery deletes that file unless a checkpoint relies on it.
+    pub(super) fn on_index_file_written(&mut self) {
+        self.new_index_files += 1;
+        self.covers_log = false;
     }
 
     /// Returns true if a checkpoint would spare recovery some 50 times its own size, and at least 1 MiB by default.
@@ -229,7 +240,7 @@ impl LogFiles<'_> {
         }
     }
 
-    fn take_due_checkpoint(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn take_due_checkpoint(&mut self, turn: &mut Turn<'_>) {
         if let Some(log) = self.partition.log()
             && !self.awaits_epoch_check()
         {
@@ -238,6 +249,7 @@ impl LogFiles<'_> {
             (self.partition).update_checkpoints(|state| state.uncovered_roll = uncovered_roll);
             self.checkpoint(turn);
             self.maybe_write_txn_index(turn);
+            self.maybe_write_offset_index(turn);
         }
     }
 

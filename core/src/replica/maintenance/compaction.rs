@@ -71,6 +71,7 @@ impl Maintenance {
     ) {
         turn.arm(TimerId::Compaction, compaction_interval(turn));
         super::checkpoints::sweep(turn, table);
+        super::offset_indexes::sweep(turn, table);
         self.compaction.start_next(turn, table);
     }
 

@@ -3,6 +3,7 @@
 mod checkpoints;
 mod compaction;
 mod files;
+mod offset_indexes;
 mod retention;
 mod scrub;
 mod suspension;

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::ReplicaTable;
 use crate::ids::{Offset, ReadId};
-use crate::log::Log;
+use crate::log::{Log, Segment};
 use crate::mutant;
 use crate::note::Note;
 use crate::read_plan::Unlisted;
@@ -85,8 +85,16 @@ impl ReplicaTable {
                 operation,
             })
         };
-        let local = |from| {
-            let operation = Operation::Read(log.plan(id, log.go_on(from), limit, max_bytes)?);
+        let local = |from, timestamp: Option<i64>| {
+            let plan = log.plan(id, log.go_on(from), limit, max_bytes)?;
+            let has_index_file = log
+                .segments
+                .get(plan.segment)
+                .is_some_and(Segment::has_index_file);
+            let operation = match timestamp.filter(|_| has_index_file) {
+                Some(timestamp) => Operation::Search(plan, timestamp),
+                None => Operation::Read(plan),
+            };
             Some(Planned {
                 pool: None,
                 operation,
@@ -94,7 +102,7 @@ impl ReplicaTable {
         };
         match read.owner {
             Owner::Groups(_) | Owner::Transactions(_) | Owner::Comparison { is_remote: false } => {
-                local(from)
+                local(from, None)
             }
             Owner::Comparison { is_remote: true } => {
                 let read = partition.plan_read_of_object(turn.image, from)?;
@@ -105,7 +113,12 @@ impl ReplicaTable {
             }
             Owner::Search(search) => (partition.remote_end())
                 .and_then(|_| remote(Pool::RemoteSearch, Some(search.timestamp)))
-                .or_else(|| local(from.max(near_time(log, search.timestamp)?))),
+                .or_else(|| {
+                    local(
+                        from.max(near_time(log, search.timestamp)?),
+                        Some(search.timestamp),
+                    )
+                }),
             Owner::Recheck { min_timestamp } => remote(Pool::RemoteSearch, min_timestamp),
             Owner::Fetch => remote(Pool::RemoteFetch, None),
             // A search by time is the kind of remote read whose batches are decompressed.

@@ -20,6 +20,8 @@ pub(crate) struct Planned {
 
 pub(crate) enum Operation {
     Read(ReadPlan),
+    /// With the timestamp that the driver looks up in the segment's index file.
+    Search(ReadPlan, i64),
     /// With the aborted transactions that are in memory.
     Scan(Scan, Vec<Aborted>),
     Remote(LogId, RemoteRead),
@@ -30,6 +32,11 @@ impl Planned {
         let position = |plan: &ReadPlan| Some((plan.segment, plan.near));
         let (position, aborted, output) = match self.operation {
             Operation::Read(plan) => (position(&plan), Vec::new(), Effect::Read(id, plan)),
+            Operation::Search(plan, timestamp) => (
+                position(&plan),
+                Vec::new(),
+                Effect::Search(id, plan, timestamp),
+            ),
             Operation::Scan(scan, aborted) => (
                 position(&scan.plan),
                 aborted,

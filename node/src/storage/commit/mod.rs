@@ -55,9 +55,11 @@ enum Done {
         /// These must be fsynced directly.
         rejected: Vec<Job>,
         took: Duration,
-        /// `PauseEnded` follows.
-        pauses: bool,
+        /// The journal's next commit may begin. Otherwise `JournalReady` or `PauseEnded` says when, or has said so.
+        is_ready: bool,
     },
+    /// The next commit may overlap with those in flight.
+    JournalReady,
     PauseEnded,
     /// The write or fsync of a segment has failed in the background.
     Failed(Arc<LogFiles>, io::Error),
@@ -69,15 +71,19 @@ impl FlushDone {
         committed: &[Job],
         rejected: Vec<Job>,
         took: Duration,
-        pauses: bool,
+        is_ready: bool,
     ) -> Self {
         let result = |job: &Job| (job.files().log, Ok(job.end));
         Self(Done::Journaled {
             results: committed.iter().map(result).collect(),
             rejected,
             took,
-            pauses,
+            is_ready,
         })
+    }
+
+    pub(super) fn journal_ready() -> Self {
+        Self(Done::JournalReady)
     }
 
     pub(super) fn pause_ended() -> Self {
@@ -111,7 +117,9 @@ pub(super) struct Commits {
     for_fsync: Vec<LogId>,
     /// The logs whose writes are left to the operating system for now.
     deferred: BTreeSet<LogId>,
+    /// The journal takes no further commit yet.
     is_journal_busy: bool,
+    journal_commits: usize,
     pacer: Pacer,
     direct: DirectLane,
     watch: Watch,
@@ -131,6 +139,7 @@ impl Commits {
             for_fsync: Vec::new(),
             deferred: BTreeSet::new(),
             is_journal_busy: false,
+            journal_commits: 0,
             pacer: Pacer::default(),
             direct: DirectLane::start(),
             watch: Watch::default(),
@@ -160,7 +169,7 @@ impl Commits {
 
     pub(super) fn is_idle(&self) -> bool {
         let is_closing = matches!(self.journal, JournalState::Closing);
-        self.direct.is_idle() && !self.is_journal_busy && !is_closing
+        self.direct.is_idle() && !self.is_journal_busy && self.journal_commits == 0 && !is_closing
     }
 
     /// Returns true if no commit in flight has stalled since this last returned true.
@@ -252,6 +261,7 @@ impl Commits {
                 let progress = self.watch.begin(&self.completions, first.scheduled_at);
                 journal.commit(jobs, progress, self.pacer.on_commit(clock::mono()));
                 self.is_journal_busy = true;
+                self.journal_commits += 1;
             }
         }
         if let Some(journal) = self.journal()
@@ -276,15 +286,20 @@ impl Commits {
                 results,
                 rejected,
                 took,
-                pauses,
+                is_ready,
             } => {
                 if !results.is_empty() {
                     self.times.note(took);
                 }
                 self.pacer.on_commit_ended(clock::mono());
-                self.is_journal_busy = pauses;
+                self.is_journal_busy &= !is_ready;
+                self.journal_commits -= 1;
                 self.direct.extend(rejected);
                 results
+            }
+            Done::JournalReady => {
+                self.is_journal_busy = false;
+                return Vec::new();
             }
             Done::PauseEnded => {
                 self.pacer.on_pause_ended(clock::mono());

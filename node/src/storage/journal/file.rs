@@ -99,7 +99,19 @@ impl JournalFile {
         self.position
     }
 
-    /// Appends a frame, and makes it durable. After an error the file must not be appended to again.
+    /// Opens the file again, for an fsync beside others. Linux reports a write-back error once for each open file, and only to those that
+    /// were open before another has seen it. So this must precede the append.
+    pub(super) async fn reopen(&self) -> io::Result<File> {
+        mutant!(JournalFsyncsShareDescriptor => return Ok(self.file.clone()));
+        File::open(&self.path, Open::Write).await
+    }
+
+    /// Returns the file, for an fsync while no other is in flight.
+    pub(super) fn file(&self) -> &File {
+        &self.file
+    }
+
+    /// Appends a frame. After an error, or a failed fsync, the file must not be appended to again.
     pub(super) async fn append(&mut self, frame: &Frame<'_>, sequence: u64) -> io::Result<()> {
         let end = self.position + frame.len() as u64;
         if end > self.len.max(self.checked_to) {
@@ -112,12 +124,11 @@ impl JournalFile {
             .append(frame.len(), |bytes| frame.encode(sequence, bytes));
         self.file.write_at(start, &[IoSlice::new(blocks)]).await?;
         (self.position, self.len) = (end, self.len.max(start + blocks.len() as u64));
-        let syncs = true;
-        mutant!(JournalNotSynced => syncs = false);
-        if syncs {
-            self.file.sync_blocking().await?;
-        }
-        // No start would find entries in a file that was deleted, moved or replaced with a copy.
+        Ok(())
+    }
+
+    /// Fails if the file was deleted, moved or replaced with a copy, so that no start would find its entries.
+    pub(super) async fn check_presence(&self) -> io::Result<()> {
         if !disk::exists(&self.path).await? || !self.file.is_at(&self.path)? {
             let text = format!("{} is missing or was replaced", self.path.display());
             return Err(io::Error::new(ErrorKind::NotFound, text));

@@ -9,6 +9,7 @@ mod format;
 mod id;
 mod index;
 mod inspect;
+mod overlap;
 mod presence;
 mod replay;
 mod retire;
@@ -37,8 +38,9 @@ use writer::{Command, Writer};
 /// The name of the journal's directory.
 pub(super) const DIRECTORY: &str = "highwater.journal";
 
-/// A log with more uncommitted bytes gets an fsync of its own, which costs less than writing them twice.
-pub(super) const MAX_LOG_BYTES: u64 = 128 << 10;
+/// A log with more uncommitted bytes gets an fsync of its own, which costs less than writing them twice. docs/internals/benchmarks.md has the
+/// measurement.
+pub(super) const MAX_LOG_BYTES: u64 = 64 << 10;
 
 /// The most memory that the entries of one commit take.
 const MAX_FRAME_BYTES: u64 = 4 << 20;
@@ -135,7 +137,8 @@ impl Journal {
         let _ = self.writer.send(Command::Prepare);
     }
 
-    /// Commits the entries of `jobs`, of which there is at least one. One `FlushDone` follows, and another if the journal pauses.
+    /// Commits the entries of `jobs`, of which there is at least one. One `FlushDone` has the results. That or another
+    /// one tells when the next commit may begin, which can be earlier or later.
     pub(super) fn commit(&self, jobs: Vec<Job>, progress: Progress, may_pause: bool) {
         let _ = self.writer.send(Command::Commit {
             jobs,

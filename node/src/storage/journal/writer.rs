@@ -15,11 +15,13 @@ use tokio::sync::mpsc;
 
 use super::file::JournalFile;
 use super::format::{Frame, NewEntry};
+use super::overlap::{Commit, Overlap};
 use super::retire::{Active, Retired};
 use super::signals::Signals;
 use super::sizing::{Sizing, are_few};
 use super::{Threads, directory_name};
-use crate::io::{buggify, clock, disk};
+use crate::io::disk::{self, File};
+use crate::io::{buggify, clock};
 use crate::runtime::time::Alarm;
 use crate::runtime::{Pool, Sender};
 use crate::storage::Completion;
@@ -41,6 +43,15 @@ pub(super) enum Command {
     Close,
 }
 
+/// What has become of a commit's frame.
+enum Appended {
+    /// No file can take it now.
+    Refused,
+    Synced,
+    /// It needs an fsync through this descriptor.
+    Written(File),
+}
+
 /// The result of background work on a file.
 #[derive(Debug)]
 enum Maintained {
@@ -55,6 +66,8 @@ pub(super) struct Writer {
     sizing: Sizing,
     sequence: u64,
     active: Option<Active>,
+    /// The commits whose fsyncs are in flight. Their frames are in the active file.
+    overlap: Overlap,
     /// The empty files, the longest last.
     spare: Vec<JournalFile>,
     /// A log is ready to use the journal.
@@ -103,6 +116,7 @@ impl Writer {
             sizing,
             sequence: 0,
             active: None,
+            overlap: Overlap::default(),
             spare: Vec::new(),
             is_needed: false,
             needs_growth: false,
@@ -133,12 +147,18 @@ impl Writer {
         let mut alarm = Alarm::default();
         loop {
             let active = self.active.as_ref().filter(|_| !self.maintenance.is_busy);
-            let retire_at = active.map(Active::due_at);
-            let retire_at = retire_at.map(|at| Time::from_micros(at.as_micros() as u64 + 1));
+            let due = active
+                .map(Active::due_at)
+                .into_iter()
+                .chain(self.overlap.slot_at());
+            let due = due
+                .min()
+                .map(|at| Time::from_micros(at.as_micros() as u64 + 1));
             tokio::select! {
                 biased;
                 Some(result) = maintained.recv() => self.on_maintained(result),
-                () = alarm.by(retire_at) => {}
+                Some((commit, synced)) = self.overlap.next() => self.on_synced(commit, synced).await,
+                () = alarm.by(due) => {}
                 command = commands.recv() => match command {
                     Some(Command::Prepare) => self.is_needed = true,
                     Some(Command::Commit { jobs, progress, may_pause }) => self.commit(jobs, progress, may_pause).await,
@@ -146,24 +166,75 @@ impl Writer {
                     None => return,
                 },
             }
-            self.maintain();
+            self.maintain().await;
+            if self.overlap.take_slot() {
+                self.report(FlushDone::journal_ready());
+            }
         }
     }
 
-    async fn commit(&mut self, jobs: Vec<Job>, mut progress: Progress, may_pause: bool) {
+    async fn commit(&mut self, jobs: Vec<Job>, progress: Progress, may_pause: bool) {
         let began = clock::mono();
-        let is_durable = self.append(&jobs).await.unwrap_or_else(|error| {
+        let mut commit = Commit {
+            jobs,
+            progress,
+            began,
+        };
+        let is_durable = match self.append(&commit.jobs, &mut commit.progress).await {
+            Ok(Appended::Written(file)) => return self.overlap.begin(commit, file),
+            Ok(Appended::Refused) => false,
+            Ok(Appended::Synced) => self.confirm(Ok(())).await,
+            Err(error) => self.confirm(Err(error)).await,
+        };
+        let is_fast = clock::mono() - began < INTERVAL / 2;
+        let pauses = may_pause && (is_fast || buggify("pause-after-slow-commit"));
+        self.finish(commit, is_durable, !pauses).await;
+        if pauses {
+            clock::sleep_blocking((began + INTERVAL).saturating_sub(clock::mono())).await;
+            self.report(FlushDone::pause_ended());
+        }
+    }
+
+    async fn on_synced(&mut self, commit: Commit, synced: io::Result<()>) {
+        let is_durable = self.confirm(synced).await;
+        let is_ready = self.overlap.take_slot();
+        self.finish(commit, is_durable, is_ready).await;
+    }
+
+    /// Waits for the commits in flight.
+    async fn drain(&mut self) {
+        while let Some((commit, synced)) = self.overlap.next().await {
+            self.on_synced(commit, synced).await;
+        }
+    }
+
+    /// Takes the result of a frame's write and fsync. Returns true if a replay would find the frame.
+    async fn confirm(&mut self, synced: io::Result<()>) -> bool {
+        let Some(active) = &mut self.active else {
+            return false;
+        };
+        let result = match synced {
+            Ok(()) => active.file.check_presence().await,
+            failed => failed,
+        };
+        if let Err(error) = result {
+            active.is_broken = true;
             self.suspend(&error);
-            if let Some(active) = &mut self.active {
-                active.is_broken = true;
-            }
             mutant!(JournalErrorIgnored => return true);
-            false
-        });
-        progress.on_step(jobs[0].files().log);
-        let took = clock::mono() - began;
-        let (mut committed, mut rejected) = (Vec::with_capacity(jobs.len()), Vec::new());
-        for job in jobs {
+            return false;
+        }
+        active.presence.refresh();
+        mutant!(JournalCommitOutlivesFailure => return true);
+        // A replay would stop at an earlier frame that has failed.
+        !active.is_broken
+    }
+
+    /// Reports the end of a commit. If the journal `is_ready`, the next one may begin.
+    async fn finish(&self, mut commit: Commit, is_durable: bool, is_ready: bool) {
+        commit.progress.on_step(commit.jobs[0].files().log);
+        let took = clock::mono() - commit.began;
+        let (mut committed, mut rejected) = (Vec::with_capacity(commit.jobs.len()), Vec::new());
+        for job in commit.jobs {
             if is_durable
                 && let Some(active) = &self.active
                 && active.presence.is_replayable(&job).await
@@ -174,17 +245,12 @@ impl Writer {
                 rejected.push(job);
             }
         }
-        drop(progress);
-        let pauses = may_pause && (took < INTERVAL / 2 || buggify("pause-after-slow-commit"));
-        let done = FlushDone::journaled(&committed, rejected, took, pauses);
+        drop(commit.progress);
+        self.report(FlushDone::journaled(&committed, rejected, took, is_ready));
+    }
+
+    fn report(&self, done: FlushDone) {
         let _ = self.completions.send(Completion::FlushDone(done));
-        drop(committed);
-        if pauses {
-            clock::sleep_blocking((began + INTERVAL).saturating_sub(clock::mono())).await;
-            let _ = self
-                .completions
-                .send(Completion::FlushDone(FlushDone::pause_ended()));
-        }
     }
 
     fn suspend(&mut self, error: &io::Error) {
@@ -196,17 +262,30 @@ impl Writer {
         !self.is_disabled && self.suspended_until <= clock::mono()
     }
 
-    /// Makes the jobs' entries durable. Returns false if no file can take them now.
-    async fn append(&mut self, jobs: &[Job]) -> io::Result<bool> {
+    /// Writes a commit's frame, and fsyncs it unless that is to overlap with others.
+    async fn append(&mut self, jobs: &[Job], progress: &mut Progress) -> io::Result<Appended> {
         self.is_needed = true;
         if !self.is_usable() || buggify("journal-commit-refused") {
-            return Ok(false);
+            return Ok(Appended::Refused);
         }
+        let had_earlier = !self.overlap.is_empty();
         let frame = Frame::new(jobs.iter().map(entry).collect());
         if !self.select_file(frame.len() as u64).await {
-            return Ok(false);
+            return Ok(Appended::Refused);
         }
-        let active = self.active.as_mut().expect("a file was selected");
+        let descriptor = match &self.active {
+            Some(active) if self.overlap.is_wanted() => active.file.reopen().await.ok(),
+            _ => None,
+        };
+        if descriptor.is_none() {
+            self.drain().await;
+        }
+        if had_earlier && self.overlap.is_empty() {
+            progress.on_step(jobs[0].files().log);
+        }
+        let Some(active) = self.active.as_mut().filter(|active| !active.is_broken) else {
+            return Ok(Appended::Refused);
+        };
         for job in jobs {
             let log = active.logs.entry(job.files().id_file.id);
             log.or_insert_with(|| Arc::clone(job.files()));
@@ -216,8 +295,11 @@ impl Writer {
         active.last_entry_at = clock::mono();
         self.sequence += 1;
         active.file.append(&frame, self.sequence).await?;
-        active.presence.refresh();
-        Ok(true)
+        if let Some(file) = descriptor {
+            return Ok(Appended::Written(file));
+        }
+        self.overlap.sync_alone(active.file.file()).await?;
+        Ok(Appended::Synced)
     }
 
     /// Makes a file active that can take a frame of `len` bytes. Returns false if there is none.
@@ -239,7 +321,7 @@ impl Writer {
             if !is_full && !is_outgrown {
                 return true;
             }
-            self.retire();
+            self.retire().await;
         }
         let Some(file) = self.spare.pop() else {
             return false;
@@ -253,13 +335,13 @@ impl Writer {
     }
 
     /// Starts the background work that is due, unless some is running.
-    fn maintain(&mut self) {
+    async fn maintain(&mut self) {
         if self.maintenance.is_busy {
             return;
         }
         let is_due = |it: &Active| it.is_broken || it.due_at() <= clock::mono();
         if self.active.as_ref().is_some_and(is_due) {
-            return self.retire();
+            return self.retire().await;
         }
         if !self.is_needed || !self.is_usable() {
             return;
@@ -301,7 +383,8 @@ impl Writer {
     }
 
     /// Begins to retire the active file. No other background work may be running.
-    fn retire(&mut self) {
+    async fn retire(&mut self) {
+        self.drain().await;
         if let Some(active) = self.active.take() {
             self.maintenance.signals.set_fill(0);
             let completions = self.completions.clone();
@@ -332,6 +415,7 @@ impl Writer {
     }
 
     async fn close(mut self, mut maintained: mpsc::UnboundedReceiver<Maintained>) {
+        self.drain().await;
         let signals = Arc::clone(&self.maintenance.signals);
         signals.close();
         if self.maintenance.is_busy
@@ -343,12 +427,10 @@ impl Writer {
             let retired = active.retire(&signals, &self.completions).await;
             self.on_maintained(Maintained::Retired(retired));
         }
-        for file in self.spare {
+        for file in std::mem::take(&mut self.spare) {
             file.remove().await;
         }
-        let _ = self
-            .completions
-            .send(Completion::FlushDone(FlushDone::journal_closed()));
+        self.report(FlushDone::journal_closed());
     }
 }
 

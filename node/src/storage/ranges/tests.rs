@@ -228,9 +228,12 @@ fn bytes_are_verified_once_unless_the_check_insists() {
             let scrub = log.scrub_for(&plans[0]).expect("the segment");
             let checks = [(
                 0,
-                Check {
-                    scrub,
-                    is_once_enough,
+                Lookup {
+                    check: Some(Check {
+                        scrub,
+                        is_once_enough,
+                    }),
+                    ..Lookup::default()
                 },
             )]
             .into();

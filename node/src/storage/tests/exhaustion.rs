@@ -380,12 +380,12 @@ fn want_of_descriptors_is_no_damage_and_a_read_comes_again() {
         ail(|disk| disk.no_descriptors = true);
         assert!(!is_rotten(&mut owner).await);
         let plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
-        owner.logs.read(ReadId(1), plan, None);
+        owner.logs.read(ReadId(1), plan, Default::default());
         let Some(Completion::ReadAgain(read, plan)) = owner.inbox.recv().await else {
             panic!("somebody waits for it");
         };
         ail(|disk| disk.read_fail_per_million = 1_000_000);
-        owner.logs.read(read, plan, None);
+        owner.logs.read(read, plan, Default::default());
         let told = owner.inbox.recv().await;
         assert!(matches!(
             told,

@@ -167,7 +167,7 @@ fn a_read_that_finds_its_file_gone_does_not_fail_the_log() {
             Ok(Completion::Log(ID, LogEvent::Unreadable { .. }))
         ));
         let plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
-        owner.logs.read(ReadId(1), plan, None);
+        owner.logs.read(ReadId(1), plan, Default::default());
         let told = owner.inbox.recv().await;
         assert!(matches!(told, Some(Completion::Read(_, bytes)) if bytes.is_empty()));
         let _ = disk::remove_dir_all(&data).await;

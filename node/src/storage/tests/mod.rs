@@ -12,6 +12,9 @@ mod logs;
 mod many_logs;
 #[cfg(simulated)]
 mod offload;
+mod offset_index;
+#[cfg(simulated)]
+mod overlap;
 #[cfg(simulated)]
 mod pipeline;
 #[cfg(simulated)]

@@ -1,14 +1,13 @@
-//! A cache of downloads with a limit in bytes. Readers of an entry that is still loading share that download.
+//! A cache with a limit in bytes. Readers of an entry that is still loading share that work.
 
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 use std::sync::Arc;
 
-use highwater_core::remote::RemoteError;
 use tokio::sync::SetOnce;
 
-/// The result of a download, once it is there. It outlives its entry's eviction.
-pub(super) type Slot<V> = Arc<SetOnce<Result<V, RemoteError>>>;
+/// The result of a load, once it is there. It outlives its entry's eviction.
+pub(crate) type Slot<V> = Arc<SetOnce<V>>;
 
 #[derive(Debug)]
 struct Entry<V> {
@@ -20,7 +19,7 @@ struct Entry<V> {
 
 /// Evicts entries that were read before those that were not, because reads are sequential. Within each kind, the oldest goes first.
 #[derive(Debug)]
-pub(super) struct Cache<K, V> {
+pub(crate) struct Cache<K, V> {
     entries: BTreeMap<K, Entry<V>>,
     /// By `(is_unread, age)`.
     by_age: BTreeMap<(bool, u64), K>,
@@ -31,7 +30,7 @@ pub(super) struct Cache<K, V> {
 }
 
 impl<K: Ord + Clone, V> Cache<K, V> {
-    pub(super) fn new(capacity: u64) -> Self {
+    pub(crate) fn new(capacity: u64) -> Self {
         Self {
             entries: BTreeMap::new(),
             by_age: BTreeMap::new(),
@@ -43,15 +42,15 @@ impl<K: Ord + Clone, V> Cache<K, V> {
     }
 
     /// Returns the bytes of the entries that [`Self::read`] has never returned.
-    pub(super) fn unread_bytes(&self) -> u64 {
+    pub(crate) fn unread_bytes(&self) -> u64 {
         self.unread_bytes
     }
 
-    pub(super) fn contains(&self, key: &K) -> bool {
+    pub(crate) fn contains(&self, key: &K) -> bool {
         self.entries.contains_key(key)
     }
 
-    pub(super) fn read(&mut self, key: &K) -> Option<Slot<V>> {
+    pub(crate) fn read(&mut self, key: &K) -> Option<Slot<V>> {
         let entry = self.entries.get_mut(key)?;
         if std::mem::take(&mut entry.is_unread) {
             self.unread_bytes -= entry.bytes;
@@ -62,14 +61,14 @@ impl<K: Ord + Clone, V> Cache<K, V> {
     }
 
     /// Counts these entries as read, so that they are evicted first.
-    pub(super) fn abandon(&mut self, keys: impl RangeBounds<K>) {
+    pub(crate) fn abandon(&mut self, keys: impl RangeBounds<K>) {
         for key in Vec::from_iter(self.entries.range(keys).map(|(key, _)| key.clone())) {
             self.read(&key);
         }
     }
 
     /// Adds an entry, or replaces it. One that exceeds the capacity stays until the next is added.
-    pub(super) fn insert(&mut self, key: K, slot: Slot<V>, bytes: u64) {
+    pub(crate) fn insert(&mut self, key: K, slot: Slot<V>, bytes: u64) {
         self.remove(&key);
         while self.bytes + bytes > self.capacity
             && let Some((_, oldest)) = self.by_age.pop_first()
@@ -91,7 +90,7 @@ impl<K: Ord + Clone, V> Cache<K, V> {
         );
     }
 
-    pub(super) fn remove(&mut self, key: &K) {
+    pub(crate) fn remove(&mut self, key: &K) {
         self.read(key);
         if let Some(entry) = self.entries.remove(key) {
             self.by_age.remove(&(false, entry.age));
