@@ -8,6 +8,8 @@ in memory.
 Of three nodes the time of processors is compared that it takes them to store a record on all of them, alone and among thousands of partitions.
 
 strace counts the fsyncs and other system calls of commits and fetches on many partitions. That needs 10 GB of free space in TMPDIR.
+
+The last rows measure restarts, checkpoints and memory with terabytes in sparse files, and what an fsync costs a request.
 """
 import argparse
 import concurrent.futures
@@ -21,7 +23,7 @@ import subprocess
 import tempfile
 import time
 
-from benchmarks.broker import scaling
+from benchmarks.broker import commits, scaling, stored
 from support import cargo
 from support.cache import apt, inside
 from support.cluster import Cluster
@@ -54,6 +56,7 @@ ACKED, CROWD, DEARER = 1000, 3000, 4
 FIRST_GUESTS, GUESTS, LEFT_BEHIND = 5_000, 15_000, 50
 # Of what is stored, a start may read this share: a checkpoint has an entry for each 64 KB.
 INDEX = 1 / 1000
+COUNTS, TIMES = (*scaling.COUNTS, *stored.COUNTS), (*stored.TIMES, *commits.TIMES)
 
 
 def lookup(timestamp):
@@ -316,14 +319,14 @@ def growth(is_timed: bool) -> dict[str, int]:
     print(f"{'record on three nodes':28}{alone:11.2f} ms{among_many:11.2f} ms among {CROWD} partitions")
     if is_timed and among_many > DEARER * alone:
         faults.append(f"a record on three nodes takes {among_many:.2f} ms of processors among {CROWD} partitions, {alone:.2f} ms alone")
-    for row in scaling.COUNTS:
+    for row in (*COUNTS, *TIMES):
         count = row.measure(binary)
-        print(f"{row.title:64}{count:6.1f}")
-        if count > row.limit:
-            faults.append(f"{row.title}: {count:.1f}, and the limit is {row.limit}")
+        print(f"{row.title:64}{count:7.2f}")
+        if count > row.limit and (is_timed or row in COUNTS):
+            faults.append(f"{row.title}: {count:.2f}, and the limit is {row.limit}")
     if faults:
         raise Failed("; ".join(faults))
-    return {"kinds_of_work": len(FLAT) + len(IN_SESSION) + len(scaling.COUNTS) + 3}
+    return {"kinds_of_work": len(FLAT) + len(IN_SESSION) + len(COUNTS) + len(TIMES) + 3}
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 """Kafka's own performance tools on both brokers, with and without fsync: standard [--binary FILE] [--replication N].
 
 The brokers take turns, after Kafka has run every load under both flush policies. Its fsyncs come from the topic config flush.messages=1.
-The records have 1 KiB. The producer has the settings of the OpenMessaging Benchmark: acks=all, linger.ms=1 and batch.size=131072.
+The records have 1 KiB, and come from a file. The producer has the settings of the OpenMessaging Benchmark: acks=all, linger.ms=1 and
+batch.size=131072.
 The first half of a producer's records warms its JVM, and counts only for the CPU time. The lane has no target. The data goes to TMPDIR.
 
   max    kafka-producer-perf-test, as fast as it can, to 16 partitions
@@ -58,6 +59,11 @@ def start(stack: contextlib.ExitStack, directory: pathlib.Path, given: argparse.
         stack.callback(cluster.kill)
         for name, nodes in (("highwater", list(cluster.start().nodes.values())), ("kafka", kafka)):
             brokers.append(StandardLoads(f"{name}/{policy}", nodes[0].port, [one.process.pid for one in nodes], given.scale, directory))
+    if given.baseline:
+        cluster = Cluster(given.baseline, directory / "baseline", given.replication, min_insync_replicas=min(2, given.replication))
+        stack.callback(cluster.kill)
+        nodes = list(cluster.start().nodes.values())
+        brokers.append(StandardLoads("baseline/sync", nodes[0].port, [one.process.pid for one in nodes], given.scale, directory))
     return brokers
 
 
@@ -86,6 +92,7 @@ def run(given: argparse.Namespace) -> dict[str, object]:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="ci/lane standard", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binary", type=pathlib.Path, metavar="FILE", help="a highwater program to use instead of building the release")
+    parser.add_argument("--baseline", type=pathlib.Path, metavar="FILE", help="an earlier highwater program to compare with, with fsync")
     parser.add_argument("--replication", type=int, default=1, choices=[1, 3], help="the number of nodes, and of replicas (default: 1)")
     parser.add_argument("--work", nargs="+", default=LOADS, choices=LOADS, help="the loads (default: all)")
     parser.add_argument("--rounds", type=int, default=3, help="measured rounds (default: 3)")

@@ -1,4 +1,5 @@
 """The loads of `ci/lane standard`, whose clients are Kafka's own tools."""
+import os
 import re
 import subprocess
 
@@ -22,7 +23,7 @@ class StandardLoads(Loads):
         """Returns the numbers of the pattern, and the brokers' CPU seconds per record."""
         with self.new_topic(partitions):
             command = java(KAFKA, f"org.apache.kafka.{TOOLS[tool]}", "--bootstrap-server", self.address, "--topic", self.current_topic,
-                           "--num-records", records, "--record-size", RECORD_BYTES, *options, heap="512m", collector="Parallel")
+                           "--num-records", records, *options, heap="512m", collector="Parallel")
             recycle_pages(self.directory, records * RECORD_BYTES * len(self.pids))
             before = self.cpu_seconds()
             done = subprocess.run(command, capture_output=True, text=True, timeout=600 * max(1, self.scale), check=False)
@@ -35,8 +36,11 @@ class StandardLoads(Loads):
     def run_producer(self, load: str, partitions: int, records: int, *options: object) -> float:
         """Returns the brokers' CPU seconds per record."""
         records = int(records * self.scale)
+        # The tool's own generator of random payloads takes more CPU time than a broker.
+        payloads = self.directory / "payloads"
+        payloads.write_text("".join(f"{os.urandom(RECORD_BYTES // 2).hex()}\n" for _ in range(1000)))
         *figures, used = self.run_tool("producer-perf-test", partitions, records, STEADY_STATE, "--warmup-records", records // 2,
-                                       *options, *PRODUCER)
+                                       "--payload-file", payloads, *options, *PRODUCER)
         for unit, value in zip(("MiB/s", "p50 ms", "p99 ms"), figures, strict=True):
             self.add(f"{load} {unit}", value)
         return used
@@ -51,6 +55,7 @@ class StandardLoads(Loads):
 
     def e2e(self) -> None:
         pattern = r"(?s)Avg latency: ([\d.]+) ms.*, 99th = (\d+)"
-        mean, p99, used = self.run_tool("e2e-latency", 1, int(3000 * self.scale), pattern, "--producer-acks", "all")
+        mean, p99, used = self.run_tool("e2e-latency", 1, int(3000 * self.scale), pattern, "--producer-acks", "all",
+                                        "--record-size", RECORD_BYTES)
         for unit, value in (("mean ms", mean), ("p99 ms", p99), ("CPU us/record", used * 1e6)):
             self.add(f"e2e {unit}", value)
