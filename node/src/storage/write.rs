@@ -18,10 +18,11 @@ use super::commit::Written;
 use super::files::LazyFile;
 use super::log_files::LogFiles;
 use super::parallel::in_parallel;
+use super::payload::{Payload, Sharing};
 use super::reservation::Reservation;
 use super::sync_state::DescriptorBudget;
 use super::table::{OpenLog, Phase};
-use super::write_behind::{Allocation, WriteBehind};
+use super::write_behind::{Allocation, WRITE_BYTES, WriteBehind};
 use super::{Completion, InUse, Storage};
 use crate::io::disk::{File, Open};
 use crate::io::{buggify, clock, task};
@@ -33,9 +34,6 @@ const OVERDUE: Duration = Duration::from_secs(1);
 
 /// This many writes are worth a thread switch, however small they are.
 const MIN_OFFLOADED_WRITES: usize = 8;
-
-/// The copy of this many bytes costs the caller more than a thread switch, so they skip the tail and an I/O thread copies them.
-const MIN_OFFLOADED_COPY: u64 = 24 << 10;
 
 /// A task takes further writes until it has this many bytes, because each task may cost a wake-up of a thread.
 const TASK_BYTES: u64 = 256 << 10;
@@ -53,6 +51,7 @@ pub(super) struct Writer {
     /// The logs that have an offloaded write, with the time at which it began.
     offloaded_at: BTreeMap<LogId, Duration>,
     behind: WriteBehind,
+    sharing: Sharing,
     pub(super) descriptors: DescriptorBudget,
     threads: Pool,
 }
@@ -63,6 +62,7 @@ impl Writer {
             queued: Vec::new(),
             offloaded_at: BTreeMap::new(),
             behind: WriteBehind::new(threads.clone(), completions.clone()),
+            sharing: Sharing::default(),
             descriptors: DescriptorBudget::new(open_files),
             threads,
         }
@@ -87,6 +87,17 @@ impl Run {
         bytes.into()
     }
 
+    /// Returns the bytes for a tail. A batch is not copied if the tail is written at once because of it.
+    fn payload(&self) -> Payload {
+        match &self.0[..] {
+            [one] if u64::from(one.batch.len()) >= WRITE_BYTES => Payload {
+                copied: Bytes::copy_from_slice(&prefix(one)),
+                shared: Some(one.batch.bytes().slice(PREFIX_LEN..)),
+            },
+            _ => self.copy().into(),
+        }
+    }
+
     async fn write(&self, file: &File) -> io::Result<()> {
         let prefixes = Vec::from_iter(self.0.iter().map(prefix));
         let parts = self.0.iter().zip(&prefixes);
@@ -95,7 +106,7 @@ impl Run {
             .await
     }
 
-    fn written(&self, file: File, copy: Option<Bytes>) -> Written {
+    fn written(&self, file: File, payload: Option<Payload>) -> Written {
         let (first, last) = (&self.0[0], &self.0[self.0.len() - 1]);
         Written {
             segment: first.segment,
@@ -103,7 +114,7 @@ impl Run {
             position: first.position,
             bytes: self.bytes(),
             end: (last.end(), last.generation),
-            copy,
+            payload,
         }
     }
 }
@@ -150,7 +161,7 @@ impl Write {
                 .unsynced
                 .add_closed(first.segment, first.position, bytes);
         }
-        Ok(self.run.written(file.clone(), copy))
+        Ok(self.run.written(file.clone(), copy.map(Payload::from)))
     }
 
     /// Returns false if the write is sure to be fsynced directly, through the descriptor that its commit keeps.
@@ -200,6 +211,7 @@ impl Storage {
     /// Writes everything that is queued, or begins to. Returns the events for the core.
     pub(crate) async fn write(&mut self) -> Vec<(LogId, LogEvent)> {
         let mut events = Vec::new();
+        self.writer.sharing.copy_overdue(&mut self.logs);
         let is_overdue = |_: &LogId, began: &mut Duration| clock::mono() - *began >= OVERDUE;
         for (id, _) in Vec::from_iter(self.writer.offloaded_at.extract_if(.., is_overdue)) {
             events.extend(self.wait_for_write(id).await.map(|event| (id, event)));
@@ -291,27 +303,26 @@ impl Storage {
         } else {
             &self.writer.descriptors
         };
-        let fits_tail = is_small && (bytes < MIN_OFFLOADED_COPY || self.writer.threads.is_empty());
-        if fits_tail
+        if is_small
             && behind.accepts(&log.files, segment, position + bytes)
             && let Some(file) = log.files.tail.file(segment).or_else(open_file)
             // A tail keeps its descriptor open.
             && log.files.unsynced.try_add(segment, &file, descriptors)
         {
-            let copy = run.copy();
-            behind.push(
-                &log.files,
-                (segment, &file),
-                position,
-                copy.clone(),
-                free_space,
-            );
-            return Step::Done(self.on_written(id, Ok(run.written(file, Some(copy)))));
+            let (payload, mut at) = (run.payload(), position);
+            for part in payload.parts() {
+                behind.push(&log.files, (segment, &file), at, part.clone(), free_space);
+                at += part.len() as u64;
+            }
+            if payload.shared.is_some() {
+                self.writer.sharing.add(id);
+            }
+            return Step::Done(self.on_written(id, Ok(run.written(file, Some(payload)))));
         }
         let allocate =
             || Allocation::plan(&log.files, (segment, position + bytes), bytes, free_space);
         Step::Write(Write {
-            allocation: fits_tail.then(allocate).flatten(),
+            allocation: is_small.then(allocate).flatten(),
             run,
             file: self.files.get((id, segment), log),
             in_use: log.files.hold(),

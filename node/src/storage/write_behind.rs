@@ -20,7 +20,7 @@ use crate::io::{buggify_delay, clock};
 use crate::runtime::{Pool, Sender};
 
 /// A tail is written once it has this many bytes.
-const WRITE_BYTES: u64 = 64 << 10;
+pub(super) const WRITE_BYTES: u64 = 64 << 10;
 
 /// A tail is written at the latest this long after its first byte.
 pub(super) const MAX_AGE: Duration = Duration::from_secs(1);

@@ -4,7 +4,6 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use highwater_core::mutant;
 use highwater_core::{Gen, Offset, SegmentId};
 
@@ -12,6 +11,7 @@ use crate::io::clock;
 use crate::io::disk::{self, File};
 use crate::storage::journal::{self, Journal, PendingEntry};
 use crate::storage::log_files::LogFiles;
+use crate::storage::payload::Payload;
 use crate::storage::sync_state::{Fsync, WrittenFiles};
 use crate::storage::table::OpenLog;
 use crate::storage::{InUse, lack};
@@ -25,7 +25,7 @@ pub(in crate::storage) struct Written {
     pub(in crate::storage) bytes: u64,
     pub(in crate::storage) end: (Offset, Gen),
     /// The bytes, if they are few enough for the journal.
-    pub(in crate::storage) copy: Option<Bytes>,
+    pub(in crate::storage) payload: Option<Payload>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,16 +65,22 @@ impl Uncommitted {
         // The file may have been created earlier, but its name is fsynced with its first batch.
         self.has_new_segment |= written.position == 0;
         let earlier = self.entry.take();
-        if let (Some(journal), Some(copy), false) = (journal, written.copy, self.has_new_segment) {
+        if let (Some(journal), Some(bytes), false) =
+            (journal, written.payload, self.has_new_segment)
+        {
             self.entry = match earlier {
-                Some(entry) => journal.extend(entry, copy),
+                Some(entry) => journal.extend(entry, bytes),
                 None if self.bytes > 0 => None,
-                None => journal.entry(log, (written.segment, written.position), copy),
+                None => journal.entry(log, (written.segment, written.position), bytes),
             };
         }
         self.files.add(written.segment, &written.file);
         self.bytes += written.bytes;
         self.end = Some(written.end);
+    }
+
+    pub(in crate::storage) fn unshare(&mut self) {
+        self.entry.iter_mut().for_each(PendingEntry::unshare);
     }
 
     pub(super) fn can_use_journal(&self, log: &LogFiles) -> bool {

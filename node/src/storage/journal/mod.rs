@@ -27,6 +27,7 @@ use tokio::sync::mpsc;
 use super::Completion;
 use super::commit::{Job, Progress};
 use super::log_files::LogFiles;
+use super::payload::Payload;
 use super::reservation::{Counter, Reservation};
 use crate::runtime::{Pool, Sender};
 pub(super) use id::{IdFile, JournalId};
@@ -40,7 +41,7 @@ pub(super) const DIRECTORY: &str = "highwater.journal";
 
 /// A log with more uncommitted bytes gets an fsync of its own, which costs less than writing them twice. docs/internals/benchmarks.md has the
 /// measurement.
-pub(super) const MAX_LOG_BYTES: u64 = 64 << 10;
+pub(super) const MAX_LOG_BYTES: u64 = 128 << 10;
 
 /// The most memory that the entries of one commit take.
 const MAX_FRAME_BYTES: u64 = 4 << 20;
@@ -73,6 +74,11 @@ pub(super) struct PendingEntry {
 }
 
 impl PendingEntry {
+    /// Replaces the entry's bytes by a copy, so that they keep no request in memory.
+    pub(super) fn unshare(&mut self) {
+        self.parts = vec![self.parts.concat().into()];
+    }
+
     /// Leaves the next frame to other entries, because this one's commit begins.
     pub(super) fn dispatched(self) -> Self {
         Self {
@@ -113,7 +119,7 @@ impl Journal {
         &self,
         log: &LogFiles,
         (segment, position): (SegmentId, u64),
-        bytes: Bytes,
+        bytes: Payload,
     ) -> Option<PendingEntry> {
         let header = format::entry_header_len(directory_name(log))?;
         let entry = PendingEntry {
@@ -126,9 +132,11 @@ impl Journal {
     }
 
     /// Adds the log's next bytes to its entry. Returns `None` if the next commit is full.
-    pub(super) fn extend(&self, mut entry: PendingEntry, bytes: Bytes) -> Option<PendingEntry> {
-        entry.frame_space.as_mut()?.grow(bytes.len() as u64);
-        entry.parts.push(bytes);
+    pub(super) fn extend(&self, mut entry: PendingEntry, bytes: Payload) -> Option<PendingEntry> {
+        let len: usize = bytes.parts().map(Bytes::len).sum();
+        entry.frame_space.as_mut()?.grow(len as u64);
+        entry.parts.push(bytes.copied);
+        entry.parts.extend(bytes.shared);
         (self.pending.get() <= self.max_pending).then_some(entry)
     }
 

@@ -180,7 +180,7 @@ impl Writer {
             progress,
             began,
         };
-        let is_durable = match self.append(&commit.jobs, &mut commit.progress).await {
+        let is_durable = match self.append(&mut commit.jobs, &mut commit.progress).await {
             Ok(Appended::Written(file)) => return self.overlap.begin(commit, file),
             Ok(Appended::Refused) => false,
             Ok(Appended::Synced) => self.confirm(Ok(())).await,
@@ -263,7 +263,7 @@ impl Writer {
     }
 
     /// Writes a commit's frame, and fsyncs it unless that is to overlap with others.
-    async fn append(&mut self, jobs: &[Job], progress: &mut Progress) -> io::Result<Appended> {
+    async fn append(&mut self, jobs: &mut [Job], progress: &mut Progress) -> io::Result<Appended> {
         self.is_needed = true;
         if !self.is_usable() || buggify("journal-commit-refused") {
             return Ok(Appended::Refused);
@@ -286,7 +286,7 @@ impl Writer {
         let Some(active) = self.active.as_mut().filter(|active| !active.is_broken) else {
             return Ok(Appended::Refused);
         };
-        for job in jobs {
+        for job in &*jobs {
             let log = active.logs.entry(job.files().id_file.id);
             log.or_insert_with(|| Arc::clone(job.files()));
             active.presence.watch(job).await;
@@ -295,6 +295,8 @@ impl Writer {
         active.last_entry_at = clock::mono();
         self.sequence += 1;
         active.file.append(&frame, self.sequence).await?;
+        // An entry may share the buffer of a request, which must not wait for the fsync.
+        jobs.iter_mut().for_each(|job| job.entry = None);
         if let Some(file) = descriptor {
             return Ok(Appended::Written(file));
         }

@@ -1,5 +1,6 @@
 //! What a commit or a truncation must not wait for.
 
+use highwater_core::records::Batch;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::{Cut, Gen};
 use highwater_io_sim::fault;
@@ -8,6 +9,7 @@ use super::journal::{PREPARATION, assert_survives, commit, journaled_with};
 use super::rig::{FOLDER, ID, Owner, TOPIC, options, start};
 use super::*;
 use crate::storage::journal::{DIRECTORY, MAX_LOG_BYTES};
+use crate::storage::payload::MAX_SHARED;
 
 /// Logs that can use the journal, each with its end offset and its size.
 pub(super) struct Many {
@@ -60,7 +62,11 @@ impl Many {
             value: Some(vec![1; len as usize].into()),
             ..NewRecord::default()
         };
-        let (batch, (offset, size)) = (batch(&[record], Producer::NONE), self.ends[log.0 as usize]);
+        self.queue_batch(log, batch(&[record], Producer::NONE));
+    }
+
+    fn queue_batch(&mut self, log: LogId, batch: Batch) {
+        let (offset, size) = self.ends[log.0 as usize];
         self.ends[log.0 as usize] = (offset + 1, size + u64::from(batch.len()));
         self.storage.append(Append {
             log,
@@ -110,6 +116,67 @@ fn a_slow_fsync_delays_only_its_own_log_and_keeps_that_in_order() {
         assert_eq!(
             [many.flushed().await, many.flushed().await],
             [(bulk, 2), (bulk, 3)]
+        );
+    });
+}
+
+fn large_batch(fill: u8) -> Batch {
+    let record = NewRecord {
+        value: Some(vec![fill; 100_000].into()),
+        ..NewRecord::default()
+    };
+    batch(&[record], Producer::NONE)
+}
+
+#[test]
+fn a_large_batch_is_not_copied_and_survives_a_power_loss() {
+    on_disks(4, async |node, data| {
+        let (mut owner, known) = journaled_with(options(data), 4 << 20).await;
+        let mut shared = 0;
+        for fill in 0..4 {
+            let batch = large_batch(fill);
+            let buffer = batch.bytes().clone();
+            owner.take_in(batch).await;
+            owner.write().await;
+            shared += usize::from(!buffer.is_unique());
+            commit(&mut owner).await;
+        }
+        assert!(shared > 0);
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn a_hung_fsync_keeps_no_request_in_memory() {
+    on_disks(1, async |_, data| {
+        let mut many = Many::open(data, 1, 4 << 20).await;
+        // This allocates the blocks for a tail.
+        for _ in 0..3 {
+            many.append(ID, 100_000).await;
+            many.flushed().await;
+            many.storage.write().await;
+            clock::sleep(PREPARATION / 10).await;
+        }
+        ail(|disk| disk.sync_ms = 60_000..60_001);
+        let mut buffers = Vec::new();
+        for fill in 0..2 {
+            let batch = large_batch(fill);
+            buffers.push(batch.bytes().clone());
+            many.queue_batch(ID, batch);
+            many.storage.write().await;
+            many.storage.flush(false);
+            clock::sleep(MAX_SHARED / 4).await;
+        }
+        // The first batch is in the commit that hangs, and the second waits for the next one.
+        assert_eq!([0, 1].map(|at| buffers[at].is_unique()), [true, false]);
+        clock::sleep(MAX_SHARED).await;
+        many.storage.write().await;
+        assert!(buffers[1].is_unique());
+        heal();
+        let end = many.ends[0].0;
+        assert_eq!(
+            [many.flushed().await, many.flushed().await],
+            [(ID, end - 1), (ID, end)]
         );
     });
 }
