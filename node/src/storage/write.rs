@@ -87,14 +87,19 @@ impl Run {
         bytes.into()
     }
 
-    /// Returns the bytes for a tail. A batch is not copied if the tail is written at once because of it.
+    /// Returns true for a single batch that makes a tail be written at once.
+    fn is_shareable(&self) -> bool {
+        self.0.len() == 1 && self.bytes() >= WRITE_BYTES
+    }
+
+    /// Returns the bytes for a tail.
     fn payload(&self) -> Payload {
-        match &self.0[..] {
-            [one] if u64::from(one.batch.len()) >= WRITE_BYTES => Payload {
-                copied: Bytes::copy_from_slice(&prefix(one)),
-                shared: Some(one.batch.bytes().slice(PREFIX_LEN..)),
-            },
-            _ => self.copy().into(),
+        if !self.is_shareable() {
+            return self.copy().into();
+        }
+        Payload {
+            copied: Bytes::copy_from_slice(&prefix(&self.0[0])),
+            shared: Some(self.0[0].batch.bytes().slice(PREFIX_LEN..)),
         }
     }
 
@@ -303,7 +308,9 @@ impl Storage {
         } else {
             &self.writer.descriptors
         };
+        // A shared batch that waits for its log's previous commit would keep its connection from reading ahead. An I/O thread copies it.
         if is_small
+            && (!run.is_shareable() || log.uncommitted.is_idle())
             && behind.accepts(&log.files, segment, position + bytes)
             && let Some(file) = log.files.tail.file(segment).or_else(open_file)
             // A tail keeps its descriptor open.

@@ -149,35 +149,30 @@ fn a_large_batch_is_not_copied_and_survives_a_power_loss() {
 #[test]
 fn a_hung_fsync_keeps_no_request_in_memory() {
     on_disks(1, async |_, data| {
-        let mut many = Many::open(data, 1, 4 << 20).await;
-        // This allocates the blocks for a tail.
-        for _ in 0..3 {
-            many.append(ID, 100_000).await;
+        let (mut many, other) = (Many::open(data, 2, 4 << 20).await, LogId(1));
+        // This allocates the blocks for the tails.
+        for log in [ID, other].repeat(3) {
+            many.append(log, 100_000).await;
             many.flushed().await;
             many.storage.write().await;
             clock::sleep(PREPARATION / 10).await;
         }
         ail(|disk| disk.sync_ms = 60_000..60_001);
         let mut buffers = Vec::new();
-        for fill in 0..2 {
-            let batch = large_batch(fill);
+        for log in [ID, other, ID] {
+            let batch = large_batch(0);
             buffers.push(batch.bytes().clone());
-            many.queue_batch(ID, batch);
+            many.queue_batch(log, batch);
             many.storage.write().await;
             many.storage.flush(false);
-            clock::sleep(MAX_SHARED / 4).await;
+            clock::sleep(MAX_SHARED / 10).await;
         }
-        // The first batch is in the commit that hangs, and the second waits for the next one.
-        assert_eq!([0, 1].map(|at| buffers[at].is_unique()), [true, false]);
+        // The first batch is in the commit that hangs, the second waits for the journal, and the third for its log's commit.
+        let are_released = || [0, 1, 2].map(|at| buffers[at].is_unique());
+        assert_eq!(are_released(), [true, false, true]);
         clock::sleep(MAX_SHARED).await;
         many.storage.write().await;
-        assert!(buffers[1].is_unique());
-        heal();
-        let end = many.ends[0].0;
-        assert_eq!(
-            [many.flushed().await, many.flushed().await],
-            [(ID, end - 1), (ID, end)]
-        );
+        assert_eq!(are_released(), [true; 3]);
     });
 }
 
