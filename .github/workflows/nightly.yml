@@ -36,6 +36,7 @@ jobs:
           - clients
           - console
           - suites
+          - applications
           - release
           - deploy
           - growth
@@ -84,7 +85,7 @@ jobs:
         run: >-
           sudo tar --create --gzip --sparse --ignore-failed-read --file failures.tar.gz
           target/long-lane.log target/highwater-sim target/jepsen target/services target/fuzz/{crash,timeout,oom}-* /tmp/highwater-suites
-          /tmp/highwater-deploy-*
+          /tmp/highwater-deploy-* /tmp/highwater-applications-*
           || test $? = 1
       - if: always() && steps.collect.outcome == 'success'
         uses: actions/upload-artifact@v4

@@ -84,6 +84,11 @@ def debian_program(name: str, package: str) -> pathlib.Path:
     """Returns the path of a program from a Debian package. The package is only unpacked, so none of its services starts."""
     if found := shutil.which(name):
         return pathlib.Path(found)
+    return debian_files(package, f"put `{name}` on the PATH") / "usr" / "bin" / name
+
+
+def debian_files(package: str, remedy: str = "run `apt-get update` as root") -> pathlib.Path:
+    """Unpacks a Debian package without its dependencies, and returns the directory."""
     home = CACHE / "debian" / package
     with locked():
         if not (home / "ready").exists():
@@ -93,15 +98,15 @@ def debian_program(name: str, package: str) -> pathlib.Path:
             subprocess.run(["apt-get", "update", "-qq"], capture_output=True)
             done = subprocess.run(["apt-get", "download", "-qq", package], cwd=home, capture_output=True, text=True)
             if done.returncode:
-                raise Failed(f"cannot download the Debian package {package}: put `{name}` on the PATH\n{done.stderr[-800:]}")
+                raise Failed(f"cannot download the Debian package {package}: {remedy}\n{done.stderr[-800:]}")
             sh(["dpkg-deb", "-x", next(home.glob("*.deb")), home], quiet=True)
             (home / "ready").touch()
-    return home / "usr" / "bin" / name
+    return home
 
 
-def conda_program(name: str, package: str, version: str, *others: str) -> pathlib.Path:
+def conda_program(name: str, package: str, version: str, *others: str, root: pathlib.Path = CACHE) -> pathlib.Path:
     """Returns the path of a program from a conda-forge package. `others` are installed beside it."""
-    home = CACHE / "conda" / "-".join([package, version, *others])
+    home = root / "conda" / "-".join([package, version, *others])
     with locked():
         if not (home / "ready").exists():
             if not shutil.which("micromamba"):

@@ -33,6 +33,10 @@ def suites() -> list[Step]:
     return [("suites", name) for name in lines_of(ROOT / "ci" / "lane", "suites", "--list")]
 
 
+def applications() -> list[Step]:
+    return [("applications", name) for name in lines_of(ROOT / "ci" / "lane", "applications", "--list")]
+
+
 def jepsen(cells: list[fault_matrix.Cell]) -> list[Step]:
     matrix = [("jepsen", "matrix", "--workloads", workload, "--clients", client, "--faults", fault) for workload, client, fault in cells]
     return [("jepsen", "mutants"), ("jepsen", "power"), *matrix]
@@ -65,9 +69,10 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "compat": lambda: [("compat", "crates"), ("compat", "behaviour")],
     "rustdoc": lambda: [("rustdoc",)],
     "errors": lambda: [("errors",)],
-    "clients": lambda: [("clients", "-m", "long")],
+    "clients": lambda: [("clients", "-m", "long"), ("clients", "-m", "root"), ("crossing",)],
     "console": lambda: [("console",), ("console", "bench", "--untimed")],
     "suites": suites,
+    "applications": applications,
     "release": lambda: [("release",), ("crash",), ("portable", "--macos")],
     "deploy": lambda: [("deploy",)],
     "arm": lambda: [("arm",)],
@@ -77,7 +82,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "jepsen": lambda: jepsen(fault_matrix.all_cells()),
     "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "azure"), ("tiering", "jepsen"), ("tiering", "upgrade")],
-    "mirror": lambda: [("sim", "--workload", "mirror", "--seeds", "200"),
+    "mirror": lambda: [*(("sim", "--workload", name, "--seeds", "200") for name in ("mirror", "backup")),
                        *(("mirror", part) for part in ("pages", "streams", "backup", "secured", "production", "memory"))],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
     "services": lambda: SERVICES_ONE_SEED + SERVICES_MORE_SEEDS,

@@ -289,8 +289,9 @@ def test_health_fails_after_a_partial_restore(binary, tmp_path, case):
         node.close()
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can create files for another user")
+@pytest.mark.root
 def test_a_recovery_by_root_keeps_the_directorys_owner(nodes):
+    assert os.geteuid() == 0, "run this as root, because only root can create files for another user"
     node = nodes(num_partitions=1)
     node.stop()
     for path in [node.data, *node.data.rglob("*")]:

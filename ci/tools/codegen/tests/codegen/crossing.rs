@@ -60,7 +60,7 @@ fn unhex(hex: &str) -> Bytes {
 }
 
 #[test]
-#[ignore = "needs a file that only Kafka's jars can write"]
+#[ignore = "`ci/lane crossing` runs it, with a file that Kafka's jars write"]
 fn values_cross_versions_as_in_kafka() {
     let path = std::env::var("CROSSINGS").expect("CROSSINGS names the file");
     let mut left: BTreeMap<String, Vec<Crossing>> = BTreeMap::new();

@@ -1,0 +1,1 @@
+"""Third-party applications on three nodes, while the nodes are killed."""
