@@ -1,33 +1,30 @@
 //! `highwater backup` and `highwater restore`.
 
-mod archive;
-mod copy;
 mod create;
-mod cut;
-mod document;
-mod draft;
-mod index;
-mod manifest;
-mod meter;
+mod location;
 mod metrics;
-mod replay;
 pub(crate) mod restore;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use futures_util::{StreamExt, stream};
+use highwater_client::backup::{self, Archive, Console, Manifest};
 use highwater_client::mirror::Cluster;
 use highwater_client::mirror_retry;
-use serde_json::json;
+use serde_json::{Value, json};
 
+use crate::mirror::progress;
 use crate::out::{Failure, Out, warn};
 use crate::reach::Reach;
 use crate::{time, units};
-use archive::{Archive, CutName, Location, PARALLEL};
-use manifest::{Extent, Manifest, total_len};
-use meter::{Meter, bytes_of};
+use location::Location;
+
+const CONSOLE: Console = Console {
+    progress,
+    warn,
+    bytes: |bytes| units::bytes(bytes.into()),
+};
 
 const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -77,12 +74,15 @@ enum Command {
     },
 }
 
-/// Adds the next step to a failure's message.
-fn advise(failure: Failure, advice: &str) -> Failure {
-    match failure {
-        Failure::Said(why) => Failure::Said(format!("{why}; {advice}")),
-        other => other,
-    }
+fn summary(manifest: &Manifest, number: u64) -> Value {
+    json!({
+        "cut": number,
+        "time": time::moment(manifest.time_ms),
+        "topics": manifest.topics.len(),
+        "groups": BTreeSet::from_iter(manifest.logs().flat_map(|(_, log)| log.groups.keys())).len(),
+        "bytes": manifest.logs().map(|(_, log)| log.bytes).sum::<u64>(),
+        "warnings": manifest.warnings,
+    })
 }
 
 /// Connects to the cluster. Once it has responded, the retries outlast a broker's restart, unless `--timeout` limits them.
@@ -116,16 +116,16 @@ async fn list(archive: &Archive, topic: Option<&str>, out: &mut Out) -> Result<(
     let mut rows = Vec::new();
     for cut in archive.select(None).await? {
         let mut manifest = match archive.manifest(&cut).await {
-            Err(Failure::Said(why)) => {
-                rows.push(json!({"cut": cut.number, "problem": why}));
+            Ok(manifest) => manifest,
+            Err(error) => {
+                rows.push(json!({"cut": cut.number, "problem": error.to_string()}));
                 continue;
             }
-            manifest => manifest?,
         };
         manifest
             .topics
             .retain(|name, _| topic.is_none_or(|topic| topic == name));
-        let mut row = manifest.summary(cut.number);
+        let mut row = summary(&manifest, cut.number);
         match topic.map(|name| manifest.topics.get(name)) {
             Some(None) => continue,
             Some(Some(topic)) => row["topic_id"] = topic.id.as_str().into(),
@@ -161,7 +161,7 @@ async fn describe(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<
     }
     manifest.warnings.iter().for_each(|text| warn(text));
     if out.is_json() {
-        let mut document = manifest.summary(cut.number);
+        let mut document = summary(&manifest, cut.number);
         (document["partitions"], document["offsets"]) = (partitions.into(), offsets.into());
         return out.json(&document);
     }
@@ -173,46 +173,12 @@ async fn describe(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<
     out.rows(&["group", "topic", "partition", "offset"], &offsets)
 }
 
-/// Reads and checks a cut's extents, except those that are known to be `intact`.
-async fn read_cut(
-    archive: &Archive,
-    (cut, manifest): (&CutName, &Manifest),
-    intact: &mut BTreeSet<Extent>,
-    meter: &mut Meter,
-) -> Result<(), Failure> {
-    let new = Vec::from_iter(
-        manifest
-            .extents()
-            .filter(|extent| !intact.contains(*extent)),
-    );
-    let (mut done, total) = (0, total_len(new.iter().copied()));
-    let mut reads = stream::iter(new)
-        .map(|extent| async move { (extent, archive.read(extent).await) })
-        .buffered(PARALLEL);
-    while let Some((extent, bytes)) = reads.next().await {
-        done += bytes?.len() as u64;
-        meter.report(|| format!("cut {}: verified {}", cut.number, bytes_of(done, total)));
-        intact.insert(extent.clone());
-    }
-    Ok(())
-}
-
 async fn verify(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<(), Failure> {
-    let (mut intact, mut meter, mut rows) = (BTreeSet::new(), Meter::new(), Vec::new());
-    let mut last_intact = None;
-    for cut in archive.select(cut).await? {
-        let checked = async {
-            let mut manifest = archive.manifest(&cut).await?;
-            index::load(archive, &mut manifest, last_intact.as_ref()).await?;
-            read_cut(archive, (&cut, &manifest), &mut intact, &mut meter).await?;
-            last_intact = Some(manifest);
-            Ok(())
-        };
-        rows.push(match checked.await {
-            Err(Failure::Said(why)) => json!({"cut": cut.number, "intact": false, "problem": why}),
-            checked => json!({"cut": cut.number, "intact": checked.is_ok()}),
-        });
-    }
+    let results = backup::verify(archive, cut).await?;
+    let rows = Vec::from_iter(results.iter().map(|(cut, checked)| match checked {
+        Ok(()) => json!({"cut": cut.number, "intact": true}),
+        Err(error) => json!({"cut": cut.number, "intact": false, "problem": error.to_string()}),
+    }));
     out.rows(&["cut", "intact", "problem"], &rows)?;
     rows.iter()
         .all(|row| row["intact"] == true)
@@ -221,41 +187,7 @@ async fn verify(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<()
 }
 
 async fn expire(archive: &Archive, age: Duration, out: &mut Out) -> Result<(), Failure> {
-    let cuts = archive.select(None).await?;
-    let latest = cuts.last().map_or(0, |cut| cut.number);
-    let limit = time::now().saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
-    let (mut expired, mut needed, mut last_kept) = (Vec::new(), BTreeSet::new(), None);
-    // An unreadable manifest or index ends the command, because any object may belong to it.
-    for cut in cuts {
-        let mut manifest = archive.manifest(&cut).await?;
-        if cut.number < latest && manifest.time_ms < limit {
-            expired.push(cut);
-            continue;
-        }
-        let earlier = last_kept.as_ref().filter(|_| cut.number < latest);
-        let advice = format!(
-            "cut {} needs it, so nothing expires: see docs/backup.md#expire",
-            cut.number
-        );
-        let indexes = index::load(archive, &mut manifest, earlier).await;
-        needed.extend(indexes.map_err(|failure| advise(failure, &advice))?);
-        needed.extend(manifest.extents().map(|extent| extent.object.to_string()));
-        // Otherwise an expired cut may be the last one that can be restored.
-        if cut.number == latest {
-            archive.check_present(&manifest).await?;
-            if !expired.is_empty() {
-                read_cut(
-                    archive,
-                    (&cut, &manifest),
-                    &mut BTreeSet::new(),
-                    &mut Meter::new(),
-                )
-                .await?;
-            }
-        }
-        last_kept = Some(manifest);
-    }
-    let bytes = archive.expire(&expired, &needed, latest).await?;
+    let (expired, bytes) = backup::expire(archive, age).await?;
     let numbers = Vec::from_iter(expired.iter().map(|cut| cut.number));
     out.say(
         &format!(

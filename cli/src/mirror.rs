@@ -1,6 +1,6 @@
 //! `highwater mirror`: the commands around the copier of `highwater-client`.
 
-pub(crate) mod access;
+mod access;
 mod check;
 mod metrics;
 mod move_group;

@@ -37,6 +37,9 @@ mod addresses;
 pub mod admin;
 pub mod assign;
 mod background;
+#[cfg(feature = "backup")]
+#[doc(hidden)]
+pub mod backup;
 mod bulk;
 mod client;
 mod codes;

@@ -872,6 +872,24 @@ mutants! {
     JournalFsyncsShareDescriptor = 2106,
     /// A journal commit is acknowledged although an earlier frame has failed.
     JournalCommitOutlivesFailure = 2107,
+    /// A produce waits for the replication of its first topic only.
+    LaterTopicsNotAwaited = 2108,
+    /// A topic's `delete.retention.ms` also acts as its `retention.ms`.
+    TombstoneRetentionExpiresRecords = 2109,
+    /// The way back writes the records of an aborted transaction as committed ones.
+    WayBackCommitsAborted = 2110,
+    /// The way back finishes without copying the last group offsets.
+    WayBackSkipsLastOffsets = 2111,
+    /// `backup expire` keeps only the objects of the latest cut.
+    ExpiryKeepsOnlyLatest = 2112,
+    /// `backup expire` also deletes the records of a run that is in progress.
+    ExpiryTakesRunningBackup = 2113,
+    /// A backup's cut does not wait for the transactions that were open when it read the group offsets.
+    BackupSkipsTransactionWait = 2114,
+    /// A restore that continues takes a partition for complete as soon as it has any records.
+    RestoreSkipsStartedLog = 2115,
+    /// A coordinator waits 20 s before it sends a failed marker again.
+    MarkersRetriedLate = 2116,
 }
 
 impl Bug {

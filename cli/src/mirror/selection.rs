@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use clap::Args;
+use highwater_client::backup::access;
 use highwater_client::mirror::{Cluster, Filter};
 use highwater_client::{Client, Whom};
 use highwater_core::ErrorCode;
@@ -11,7 +12,6 @@ use highwater_core::wire::generated::MetadataRequest;
 use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use regex_lite::Regex;
 
-use super::access;
 use crate::out::{Failure, warn};
 
 /// Only a right for all topics covers this name.
@@ -114,7 +114,7 @@ impl Selection {
         // The broker decides whether an ACL applies to this user, so each denial is tried with a name that it covers.
         let mut probes = BTreeMap::from([(ANY_TOPIC.to_owned(), "topics".to_owned())]);
         let acls = access::read_acls(client).await;
-        if let Err(Failure::Said(why)) = &acls {
+        if let Err(why) = &acls {
             warnings.push(format!(
                 "cannot tell whether ACLs hide topics in {role}: {why}"
             ));

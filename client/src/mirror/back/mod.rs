@@ -16,7 +16,7 @@ use highwater_core::wire::generated::DeleteRecordsRequest;
 use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use highwater_core::{ErrorCode, Offset};
+use highwater_core::{ErrorCode, Offset, mutant};
 
 use super::cluster::{Edge, Named, Offsets, Place, Row, all, by_topic};
 use super::compare::differs;
@@ -166,6 +166,7 @@ impl WayBack {
         self.sequences.clear();
         self.resume().await?;
         self.follow_starts().await?;
+        mutant!(WayBackSkipsLastOffsets => return Ok(Vec::new()));
         self.commit(&last.groups).await
     }
 

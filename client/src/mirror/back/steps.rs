@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use highwater_batches::{Committed, Record, batch};
-use highwater_core::Offset;
 use highwater_core::records::Compression;
 use highwater_core::records::build::Producer;
+use highwater_core::{Offset, mutant};
 
 use crate::io::clock;
 use crate::mirror::cluster::Place;
@@ -99,6 +99,7 @@ pub(super) fn plan(
         && let Some(batch) = take_batch(place, &mut fetched.batches)?
     {
         let (header, is_aborted) = (batch.header(), !committed.shows(&batch));
+        mutant!(WayBackCommitsAborted => is_aborted = false);
         let codec = header.compression().unwrap_or(Compression::None);
         let records = if header.is_control() || header.count == 0 {
             Vec::new()

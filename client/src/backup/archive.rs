@@ -2,21 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
+use std::io;
+use std::ops::Range;
 
 use bytes::Bytes;
-use clap::Args;
+use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, stream};
-use highwater::Properties;
+use highwater_core::mutant;
 use highwater_core::records::crc;
-use highwater_io_real::store::{Entry, Store};
-use highwater_io_real::{entropy, process};
 
+use super::Console;
 use super::document::Document;
 use super::manifest::{Extent, Manifest, total_len};
-use crate::out::Failure;
+use crate::io::entropy;
+use crate::mirror::{Error, Result};
 
 /// The requests to the store that run at a time.
 pub(super) const PARALLEL: usize = 8;
@@ -26,92 +25,39 @@ const RECORDS: &str = "records/";
 pub(super) const INDEXES: &str = "indexes/";
 pub(super) const CHECKPOINTS: &str = "checkpoints/";
 
-#[derive(Args, Debug)]
-pub(super) struct Location {
-    /// A directory, or a URL such as s3://bucket/prefix.
-    location: String,
-    /// A properties file with the store's endpoint and credentials, in the remote.log.storage.* keys of a broker.
-    #[arg(long, value_name = "FILE")]
-    store_config: Option<PathBuf>,
+/// An object, or a directory, whose key ends with a slash.
+#[derive(Debug)]
+pub struct Entry {
+    pub key: String,
+    pub len: u64,
 }
 
-fn failure(subject: impl Display, why: impl Display) -> Failure {
-    Failure::Said(format!("{subject}: {why}"))
+pub type Request<'a, T> = LocalBoxFuture<'a, io::Result<T>>;
+
+/// The place of a backup. It is a trait so that this crate needs no client of an object store.
+pub trait Store {
+    /// Returns the objects and directories in a directory, in order.
+    fn list<'a>(&'a self, directory: &'a str) -> Request<'a, Vec<Entry>>;
+
+    /// Returns a range of an object, or as much of it as the object has.
+    fn read<'a>(&'a self, key: &'a str, range: Range<u64>) -> Request<'a, Bytes>;
+
+    /// Writes an object, which appears whole or not at all.
+    fn write<'a>(&'a self, key: &'a str, bytes: &'a [u8]) -> Request<'a, ()>;
+
+    /// Deletes objects, and directories with all that they contain.
+    fn delete<'a>(&'a self, keys: &'a [String]) -> Request<'a, ()>;
 }
 
-/// Recognises `KEY:SECRET@bucket`, where the secret may have a slash, and a query such as a signature.
-fn has_credentials(location: &str) -> bool {
-    location.split_once("://").is_some_and(|(scheme, rest)| {
-        let authority = rest.split('/').next().unwrap_or_default();
-        authority.contains([':', '@'])
-            || scheme != "file"
-                && rest
-                    .split_once('?')
-                    .is_some_and(|(_, query)| query.contains('='))
-    })
-}
-
-impl Location {
-    pub(super) fn open(&self) -> Result<Archive, Failure> {
-        if has_credentials(&self.location) {
-            return Err(Failure::Said("the location must have the form s3://bucket/prefix: put the endpoint and the credentials into the file of --store-config".to_owned()));
-        }
-        let failed = |why: &dyn Display| failure(&self.location, why);
-        let url = match self.location.contains("://") {
-            true => self.location.clone(),
-            false => format!(
-                "file://{}",
-                std::path::absolute(&self.location)
-                    .map_err(|error| failed(&error))?
-                    .display()
-            ),
-        };
-        if let Some(path) = url.strip_prefix("file://") {
-            // Other users must not read the records, as in a data directory.
-            process::hide_new_files_from_others();
-            DirBuilder::new()
-                .recursive(true)
-                .mode(0o750)
-                .create(path)
-                .map_err(|error| failed(&error))?;
-        }
-        let mut properties = Properties::default();
-        if let Some(path) = &self.store_config {
-            let bytes = std::fs::read(path).map_err(|error| failure(path.display(), error))?;
-            properties
-                .read_file(&path.display().to_string(), &bytes)
-                .map_err(|error| failed(&error))?;
-        }
-        // The broker's parser demands these, and the store does not use them.
-        for (key, value) in [("node.id", "1"), ("log.dirs", "unused")] {
-            if properties.get(key).is_none() {
-                properties.set(key, value, "the command line");
-            }
-        }
-        properties.set("remote.log.storage.url", &url, "the command line");
-        let (settings, _) = properties
-            .into_settings("localhost")
-            .map_err(|error| failed(&error))?;
-        Ok(Archive {
-            store: settings.open_store().map_err(|error| failed(&error))?,
-            name: self.location.trim_end_matches('/').to_owned(),
-        })
-    }
-
-    /// As [`Self::open`], but does not create a directory.
-    pub(super) fn open_existing(&self) -> Result<Archive, Failure> {
-        match self.location.contains("://") || Path::new(&self.location).is_dir() {
-            true => self.open(),
-            false => Err(failure(&self.location, "there is no such directory")),
-        }
-    }
+fn failure(subject: impl Display, why: impl Display) -> Error {
+    Error::fatal(format!("{subject}: {why}"))
 }
 
 /// A cut's number, and a random part that keeps the objects of two runs apart.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct CutName {
-    pub(super) number: u64,
-    pub(super) text: String,
+pub struct CutName {
+    pub number: u64,
+    pub text: String,
 }
 
 impl CutName {
@@ -175,24 +121,34 @@ impl Step {
     }
 }
 
-pub(super) struct Archive {
-    store: Store,
+pub struct Archive {
+    store: Box<dyn Store>,
     name: String,
+    pub(super) console: Console,
 }
 
 impl Archive {
-    pub(super) fn failure(&self, key: &str, why: impl Display) -> Failure {
+    /// `name` is the location, for errors.
+    pub fn new(store: impl Store + 'static, name: &str, console: Console) -> Self {
+        Self {
+            store: Box::new(store),
+            name: name.to_owned(),
+            console,
+        }
+    }
+
+    pub(super) fn failure(&self, key: &str, why: impl Display) -> Error {
         failure(format_args!("{}/{key}", self.name), why)
     }
 
-    pub(super) async fn list(&self, directory: &str) -> Result<Vec<Entry>, Failure> {
+    pub(super) async fn list(&self, directory: &str) -> Result<Vec<Entry>> {
         self.store
             .list(directory)
             .await
             .map_err(|error| self.failure(directory, error))
     }
 
-    pub(super) async fn steps(&self, directory: &str) -> Result<Vec<Step>, Failure> {
+    pub(super) async fn steps(&self, directory: &str) -> Result<Vec<Step>> {
         Ok(self
             .list(directory)
             .await?
@@ -202,7 +158,7 @@ impl Archive {
     }
 
     /// Returns all cuts, the latest last.
-    pub(super) async fn cuts(&self) -> Result<Vec<CutName>, Failure> {
+    pub async fn cuts(&self) -> Result<Vec<CutName>> {
         Ok(self
             .list(CUTS)
             .await?
@@ -212,7 +168,7 @@ impl Archive {
     }
 
     /// Returns the cut with this number, or all. Fails if there is none.
-    pub(super) async fn select(&self, number: Option<u64>) -> Result<Vec<CutName>, Failure> {
+    pub async fn select(&self, number: Option<u64>) -> Result<Vec<CutName>> {
         let mut cuts = self.cuts().await?;
         cuts.retain(|cut| number.is_none_or(|number| cut.number == number));
         match number {
@@ -226,11 +182,11 @@ impl Archive {
     }
 
     /// Returns the latest cut that has this number, and is no later than this time.
-    pub(super) async fn choose(
+    pub async fn choose(
         &self,
         number: Option<u64>,
         time_ms: Option<i64>,
-    ) -> Result<(CutName, Manifest), Failure> {
+    ) -> Result<(CutName, Manifest)> {
         for cut in self.select(number).await?.into_iter().rev() {
             let manifest = self.manifest(&cut).await?;
             if time_ms.is_none_or(|limit| manifest.time_ms <= limit) {
@@ -243,20 +199,17 @@ impl Archive {
         ))
     }
 
-    async fn download(&self, key: &str, range: std::ops::Range<u64>) -> Result<Bytes, Failure> {
-        let read = async {
-            let mut download = self.store.download(key, range).await?;
-            download.read(download.left() as usize).await
-        };
+    async fn download(&self, key: &str, range: Range<u64>) -> Result<Bytes> {
+        let read = self.store.read(key, range);
         read.await.map_err(|error| self.failure(key, error))
     }
 
-    pub(super) async fn document<D: Document>(&self, key: &str) -> Result<D, Failure> {
+    pub(super) async fn document<D: Document>(&self, key: &str) -> Result<D> {
         D::decode(&self.download(key, 0..u64::MAX).await?).map_err(|why| self.failure(key, why))
     }
 
     /// Returns a manifest, without the extents that are in indexes.
-    pub(super) async fn manifest(&self, cut: &CutName) -> Result<Manifest, Failure> {
+    pub async fn manifest(&self, cut: &CutName) -> Result<Manifest> {
         let mut manifest: Manifest = self.document(&cut.manifest_key()).await?;
         for log in manifest.logs_mut().filter(|log| log.newest.is_none()) {
             log.bytes = total_len(&log.extents);
@@ -265,7 +218,7 @@ impl Archive {
     }
 
     /// Returns an extent's batches, after checking them.
-    pub(super) async fn read(&self, extent: &Extent) -> Result<Bytes, Failure> {
+    pub(super) async fn read(&self, extent: &Extent) -> Result<Bytes> {
         let bytes = self
             .download(
                 &extent.object,
@@ -284,21 +237,13 @@ impl Archive {
         }
     }
 
-    pub(super) async fn write(&self, key: &str, bytes: &[u8]) -> Result<(), Failure> {
-        let mut upload = self.store.upload(key);
-        let written = async {
-            upload.write(bytes).await?;
-            upload.finish().await
-        };
-        let result = written.await;
-        if result.is_err() {
-            upload.abort().await;
-        }
+    pub(super) async fn write(&self, key: &str, bytes: &[u8]) -> Result<()> {
+        let result = self.store.write(key, bytes).await;
         result.map_err(|error| self.failure(key, error))
     }
 
     /// Fails if an object that a cut needs is missing or too short. It only lists the objects.
-    pub(super) async fn check_present(&self, manifest: &Manifest) -> Result<(), Failure> {
+    pub(super) async fn check_present(&self, manifest: &Manifest) -> Result<()> {
         let runs = BTreeSet::from_iter(
             manifest
                 .extents()
@@ -323,7 +268,7 @@ impl Archive {
         }
     }
 
-    pub(super) async fn delete(&self, directory: &str, keys: &[String]) -> Result<(), Failure> {
+    pub(super) async fn delete(&self, directory: &str, keys: &[String]) -> Result<()> {
         self.store
             .delete(keys)
             .await
@@ -337,7 +282,7 @@ impl Archive {
         cuts: &[CutName],
         needed: &BTreeSet<String>,
         latest: u64,
-    ) -> Result<u64, Failure> {
+    ) -> Result<u64> {
         let manifests = Vec::from_iter(cuts.iter().map(CutName::manifest_key));
         self.delete(CUTS, &manifests).await?;
         for directory in [CHECKPOINTS, INDEXES] {
@@ -348,7 +293,9 @@ impl Archive {
         }
         let mut bytes = 0;
         for run in self.list(RECORDS).await? {
-            if CutName::parse(&run.key).is_some_and(|cut| cut.number <= latest) {
+            let has_ended = CutName::parse(&run.key).is_some_and(|cut| cut.number <= latest);
+            mutant!(ExpiryTakesRunningBackup => has_ended = true);
+            if has_ended {
                 let (kept, unused): (Vec<_>, Vec<_>) = self
                     .list(&run.key)
                     .await?

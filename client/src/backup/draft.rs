@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use highwater_client::mirror::Place;
 use highwater_core::Offset;
 use highwater_core::records::crc;
 use highwater_core::wire::Str;
@@ -13,9 +12,9 @@ use highwater_core::wire::Str;
 use super::archive::{Archive, CHECKPOINTS, CutName, PARALLEL, Step};
 use super::document::Document;
 use super::manifest::{Extent, Log, Manifest, Unfinished};
-use super::{advise, index};
-use crate::mirror::progress;
-use crate::out::{Failure, warn};
+use super::{Console, advise, index};
+use crate::io::clock;
+use crate::mirror::{Error, Place, Result};
 
 const BUFFER_BYTES: u64 = 16 << 20;
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(10);
@@ -42,16 +41,12 @@ pub(super) struct Draft {
     checkpoints: Vec<String>,
     checkpoint_len: u64,
     /// When the last checkpoint was written, and `added_bytes` at that time.
-    saved: (Instant, u64),
+    saved: (Duration, u64),
 }
 
 impl Draft {
     /// Continues the last checkpoint, or else the latest cut. If `is_full`, it continues only a checkpoint of another full run.
-    pub(super) async fn open(
-        archive: Archive,
-        cluster_id: &str,
-        is_full: bool,
-    ) -> Result<Self, Failure> {
+    pub(super) async fn open(archive: Archive, cluster_id: &str, is_full: bool) -> Result<Self> {
         let previous = archive.cuts().await?.pop();
         let base = match &previous {
             None => None,
@@ -59,7 +54,7 @@ impl Draft {
                 Ok(base) if base.cluster_id == cluster_id => Some(base),
                 _ if is_full => None,
                 other => {
-                    return Err(Failure::Said(format!(
+                    return Err(Error::fatal(format!(
                         "this backup is of cluster {}, not of {cluster_id}: use another location, or --full",
                         other?.cluster_id
                     )));
@@ -96,12 +91,12 @@ impl Draft {
             sequence: steps.last().map_or(0, |step| step.sequence),
             checkpoints: steps.iter().map(|step| step.key.clone()).collect(),
             checkpoint_len: 0,
-            saved: (Instant::now(), 0),
+            saved: (clock::mono(), 0),
         };
         if let Some(step) = steps.last()
-            && let Err(Failure::Said(why)) = draft.resume(step).await
+            && let Err(why) = draft.resume(step).await
         {
-            warn(&format!("cannot resume the unfinished run: {why}"));
+            (draft.console().warn)(&format!("cannot resume the unfinished run: {why}"));
         }
         if let Some(base) = base {
             draft.inherit(base).await?;
@@ -110,7 +105,7 @@ impl Draft {
     }
 
     /// Adds the previous cut's topics, except those of the checkpoint, whose run may have selected fewer.
-    async fn inherit(&mut self, mut base: Manifest) -> Result<(), Failure> {
+    async fn inherit(&mut self, mut base: Manifest) -> Result<()> {
         base.topics
             .retain(|name, _| !self.manifest.topics.contains_key(name));
         if base.topics.is_empty()
@@ -123,9 +118,9 @@ impl Draft {
             return Ok(());
         }
         let loaded = index::load(&self.archive, &mut base, None).await;
-        loaded.map_err(|failure| {
+        loaded.map_err(|error| {
             advise(
-                failure,
+                &error,
                 "if it stays unreadable, run `highwater backup create --full`",
             )
         })?;
@@ -136,7 +131,7 @@ impl Draft {
     }
 
     /// Does nothing if the checkpoint belongs to another kind of run.
-    async fn resume(&mut self, step: &Step) -> Result<(), Failure> {
+    async fn resume(&mut self, step: &Step) -> Result<()> {
         let mut saved: Manifest = self.archive.document(&step.key).await?;
         let runs = saved
             .unfinished
@@ -151,9 +146,13 @@ impl Draft {
         }
         index::load(&self.archive, &mut saved, None).await?;
         self.archive.check_present(&saved).await?;
-        progress(&format!("resuming cut {}", self.name.number));
+        (self.console().progress)(&format!("resuming cut {}", self.name.number));
         (self.manifest, self.is_resumed) = (saved, true);
         Ok(())
+    }
+
+    pub(super) fn console(&self) -> Console {
+        self.archive.console
     }
 
     pub(super) fn log(&mut self, place: &Place) -> &mut Log {
@@ -203,9 +202,9 @@ impl Draft {
     }
 
     /// Writes the buffered records, and a checkpoint, if either is due.
-    pub(super) async fn write_due(&mut self) -> Result<(), Failure> {
+    pub(super) async fn write_due(&mut self) -> Result<()> {
         let buffered = self.buffers.values().map(|(_, bytes)| bytes.len() as u64);
-        if self.saved.0.elapsed() >= CHECKPOINT_INTERVAL
+        if clock::mono() - self.saved.0 >= CHECKPOINT_INTERVAL
             || self.added_bytes - self.saved.1
                 >= BUFFER_BYTES.max(self.checkpoint_len * CHECKPOINT_RATIO)
         {
@@ -216,7 +215,7 @@ impl Draft {
         Ok(())
     }
 
-    async fn write_records(&mut self) -> Result<(), Failure> {
+    async fn write_records(&mut self) -> Result<()> {
         stream::iter(self.buffers.values())
             .map(|(key, bytes)| self.archive.write(key, bytes))
             .buffered(PARALLEL)
@@ -228,7 +227,7 @@ impl Draft {
     }
 
     /// Writes all that the manifest refers to, and returns the name of this step.
-    async fn write_step(&mut self) -> Result<String, Failure> {
+    async fn write_step(&mut self) -> Result<String> {
         self.write_records().await?;
         self.sequence += 1;
         let name = self.name.step_name(self.sequence);
@@ -236,7 +235,7 @@ impl Draft {
         Ok(name)
     }
 
-    pub(super) async fn checkpoint(&mut self) -> Result<(), Failure> {
+    pub(super) async fn checkpoint(&mut self) -> Result<()> {
         if self.added_bytes > self.saved.1 {
             let key = format!("{CHECKPOINTS}{}", self.write_step().await?);
             let bytes = self.manifest.encode();
@@ -244,7 +243,7 @@ impl Draft {
             self.delete_checkpoints().await;
             self.checkpoints.push(key);
             (self.checkpoint_len, self.saved) =
-                (bytes.len() as u64, (Instant::now(), self.added_bytes));
+                (bytes.len() as u64, (clock::mono(), self.added_bytes));
         }
         Ok(())
     }
@@ -258,11 +257,11 @@ impl Draft {
     }
 
     /// Adds the cut to the backup.
-    pub(super) async fn commit(&mut self) -> Result<(), Failure> {
+    pub(super) async fn commit(&mut self) -> Result<()> {
         self.write_step().await?;
         // `backup expire` spares only the objects of a run that follows the latest cut.
         if self.archive.cuts().await?.pop() != self.previous {
-            return Err(Failure::Said("another `highwater backup create` has added a cut meanwhile, so this one is dropped".to_owned()));
+            return Err(Error::fatal("another `highwater backup create` has added a cut meanwhile, so this one is dropped".to_owned()));
         }
         self.manifest.unfinished = None;
         self.archive

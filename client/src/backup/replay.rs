@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use highwater_client::mirror::{Append, Cluster, Offsets, Place, headers};
-use highwater_client::mirror_retry;
 use highwater_core::records::build::hole;
-use highwater_core::{ErrorCode, Offset};
+use highwater_core::{ErrorCode, Offset, mutant};
 
 use super::archive::{Archive, PARALLEL};
 use super::manifest::{Extent, Log, total_len};
 use super::meter::{Meter, bytes_of, waiting_for};
-use crate::out::Failure;
+use crate::mirror::{Append, Cluster, Error, Offsets, Place, Result, headers};
+use crate::mirror_retry;
 
 const ROUND_BYTES: u64 = 8 << 20;
 
@@ -22,8 +21,8 @@ fn next_extent(log: &Log, end: Offset) -> Option<&Extent> {
 }
 
 /// Returns the next batches for a mirror that ends at `end`.
-async fn next_batches(archive: &Archive, log: &Log, end: Offset) -> Result<Bytes, Failure> {
-    let malformed = || Failure::Said(format!("the manifest lists no records after offset {end}"));
+async fn next_batches(archive: &Archive, log: &Log, end: Offset) -> Result<Bytes> {
+    let malformed = || Error::fatal(format!("the manifest lists no records after offset {end}"));
     let Some(extent) = next_extent(log, end) else {
         // All records were deleted, and only the offsets remain.
         return (log.start == log.end)
@@ -43,9 +42,9 @@ pub(super) async fn replay(
     cluster: &mut Cluster,
     archive: &Archive,
     logs: &BTreeMap<Place, &Log>,
-) -> Result<(), Failure> {
+) -> Result<()> {
     let (mut unknown, mut ends) = (Vec::from_iter(logs.keys().cloned()), Offsets::new());
-    let (mut meter, mut deadline) = (Meter::new(), None);
+    let (mut meter, mut deadline) = (Meter::new(archive.console), None);
     let mut reached = Offsets::new();
     while !(unknown.is_empty() && ends.is_empty()) {
         let (mut round, mut bytes) = (Vec::new(), 0);
@@ -57,7 +56,7 @@ pub(super) async fn replay(
         }
         let reads = stream::iter(round).map(|(place, expected_end)| async move {
             let batches = next_batches(archive, logs[&place], expected_end).await?;
-            Ok::<_, Failure>((
+            Ok::<_, Error>((
                 place,
                 Append {
                     expected_end,
@@ -70,7 +69,9 @@ pub(super) async fn replay(
             .append(reads.buffered(PARALLEL).try_collect().await?)
             .await;
         deadline.take_if(|_| results.values().any(Result::is_ok));
-        results.extend(cluster.probe(&std::mem::take(&mut unknown)).await);
+        let probed = cluster.probe(&std::mem::take(&mut unknown)).await;
+        mutant!(RestoreSkipsStartedLog => probed = probed.into_iter().filter(|(_, log)| !log.as_ref().is_ok_and(|log| log.end_offset > 0)).collect());
+        results.extend(probed);
         let mut failure = None;
         for (place, result) in results {
             reached.extend(result.iter().map(|log| (place.clone(), log.end_offset)));
@@ -96,7 +97,7 @@ pub(super) async fn replay(
             let total = logs.values().map(|log| log.bytes).sum();
             format!(
                 "restored {}{}",
-                bytes_of(total_len(done), total),
+                bytes_of(archive.console, total_len(done), total),
                 waiting_for(failure.as_ref())
             )
         });

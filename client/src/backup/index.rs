@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::archive::{Archive, INDEXES, PARALLEL};
 use super::document::Document;
 use super::manifest::{Extent, Link, Log, Manifest};
-use crate::out::Failure;
+use crate::mirror::Result;
 
 #[derive(Default, Serialize, Deserialize)]
 struct Index {
@@ -38,11 +38,7 @@ fn unindexed(log: &Log) -> &[Extent] {
 }
 
 /// Writes the extents that no index has yet, and links their partitions to it. `name` must sort after all earlier indexes.
-pub(super) async fn write(
-    archive: &Archive,
-    name: &str,
-    manifest: &mut Manifest,
-) -> Result<(), Failure> {
+pub(super) async fn write(archive: &Archive, name: &str, manifest: &mut Manifest) -> Result<()> {
     let (mut index, mut numbers) = (Index::default(), BTreeMap::new());
     for (place, log) in manifest
         .logs()
@@ -110,7 +106,7 @@ pub(super) async fn load(
     archive: &Archive,
     manifest: &mut Manifest,
     earlier: Option<&Manifest>,
-) -> Result<BTreeSet<String>, Failure> {
+) -> Result<BTreeSet<String>> {
     let mut waiting = BTreeMap::new();
     for (topic, one) in &mut manifest.topics {
         for (partition, log) in one.partitions.iter_mut().enumerate() {

@@ -1,17 +1,14 @@
 //! Brings a run to a cut, while the cluster purges, compacts and deletes. `docs/internals/backup.md` explains the steps.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use highwater_client::mirror::{Edge, Error, Filter, Groups, Kind, Offsets, PendingCut, Place};
-use highwater_core::Offset;
-use highwater_io_real::clock;
+use highwater_core::{Offset, mutant};
 
 use super::copy::{Pass, Run, retry};
 use super::manifest::Log;
-use crate::mirror::progress;
-use crate::out::Failure;
-use crate::time;
+use crate::io::clock;
+use crate::mirror::{Edge, Error, Filter, Groups, Kind, Offsets, PendingCut, Place, Result};
 
 const TRANSACTION_WAIT: Duration = Duration::from_secs(120);
 /// A longer wait for a transaction is announced, and preceded by a checkpoint.
@@ -53,7 +50,7 @@ impl Run {
         &mut self,
         groups: Option<&Filter>,
         transaction_wait: Option<Duration>,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         self.catch_up().await?;
         let (starts, stable) = retry!(self, {
             let starts = self.survey(true).await?;
@@ -90,13 +87,13 @@ impl Run {
     }
 
     /// Copies the bulk of the records before the cut begins, so that its group offsets are recent.
-    async fn catch_up(&mut self) -> Result<(), Failure> {
+    async fn catch_up(&mut self) -> Result<()> {
         let pass = retry!(self, {
             let starts = self.survey(true).await?;
             self.read_ends(starts).await
         })?;
         if pass.ends.is_empty() {
-            return Err(Failure::Said("no topic matches".to_owned()));
+            return Err(Error::fatal("no topic matches".to_owned()));
         }
         let is_first_run = self.draft.previous_topics.is_none() && !self.draft.is_resumed;
         for (place, &start) in &pass.starts {
@@ -125,14 +122,15 @@ impl Run {
         &mut self,
         groups: Option<&Filter>,
         wait: Option<Duration>,
-    ) -> Result<PendingCut, Failure> {
+    ) -> Result<PendingCut> {
         let mut pending = self.cluster.begin_cut(&self.topics, groups).await?;
-        let (began, mut announced) = (Instant::now(), String::new());
+        mutant!(BackupSkipsTransactionWait => return Ok(pending));
+        let (began, mut announced) = (clock::mono(), String::new());
         while retry!(self, pending.poll(&mut self.cluster).await)?.is_none() {
             let obstacle = pending.obstacle().unwrap_or_default().to_owned();
-            if began.elapsed() >= wait.unwrap_or(TRANSACTION_WAIT) {
+            if clock::mono() - began >= wait.unwrap_or(TRANSACTION_WAIT) {
                 if wait.is_some() {
-                    return Err(Failure::Said(format!(
+                    return Err(Error::fatal(format!(
                         "{obstacle}: raise --transaction-wait"
                     )));
                 }
@@ -141,15 +139,15 @@ impl Run {
                     self.await_markers().await
                 })
                 .map_err(|error| {
-                    Failure::Said(format!(
+                    Error::fatal(format!(
                         "{obstacle}, and the cut cannot leave it open: {error}"
                     ))
                 })?;
                 break;
             }
-            if began.elapsed() >= SHORT_WAIT && obstacle != announced {
+            if clock::mono() - began >= SHORT_WAIT && obstacle != announced {
                 self.draft.checkpoint().await?;
-                progress(&format!("waiting for the cut: {obstacle}"));
+                (self.draft.console().progress)(&format!("waiting for the cut: {obstacle}"));
                 announced = obstacle;
             }
             clock::sleep(POLL_INTERVAL).await;
@@ -158,13 +156,10 @@ impl Run {
     }
 
     /// Waits until each transaction that is already committed has its markers. Open transactions do not delay it.
-    async fn await_markers(&mut self) -> Result<(), Error> {
-        let (mut pending, began) = (
-            self.cluster.committing_transactions().await?,
-            Instant::now(),
-        );
+    async fn await_markers(&mut self) -> Result<()> {
+        let (mut pending, began) = (self.cluster.committing_transactions().await?, clock::mono());
         while let Some(id) = pending.first() {
-            if began.elapsed() >= self.cluster.retry_timeout() {
+            if clock::mono() - began >= self.cluster.retry_timeout() {
                 return Err(Error::fatal(format!(
                     "transaction {id} stays in the state PrepareCommit"
                 )));
@@ -178,7 +173,7 @@ impl Run {
     }
 
     /// Returns why the copy is no cut yet, or `None` if it is one.
-    async fn copy_to_new_ends(&mut self, committed: &Committed) -> Result<Option<String>, Failure> {
+    async fn copy_to_new_ends(&mut self, committed: &Committed) -> Result<Option<String>> {
         let pass = retry!(self, {
             let starts = self.survey(false).await?;
             // Kafka Streams purges a record once its output is committed. That output must be below the ends, with its markers.
@@ -217,7 +212,7 @@ impl Run {
     }
 
     /// Gives the manifest the selected topics and their partitions, and returns the log starts.
-    async fn survey(&mut self, rereads_configs: bool) -> Result<Offsets, Error> {
+    async fn survey(&mut self, rereads_configs: bool) -> Result<Offsets> {
         self.refresh().await?;
         let (names, topics) = (
             self.cluster.selected(&self.topics),
@@ -260,8 +255,8 @@ impl Run {
         self.cluster.offsets(&places, Edge::Start).await
     }
 
-    async fn read_ends(&mut self, starts: Offsets) -> Result<Pass, Error> {
-        let (places, time_ms) = (Vec::from_iter(starts.keys().cloned()), time::now());
+    async fn read_ends(&mut self, starts: Offsets) -> Result<Pass> {
+        let (places, time_ms) = (Vec::from_iter(starts.keys().cloned()), clock::wall_ms());
         let ends = self.cluster.offsets(&places, Edge::HighWatermark).await?;
         Ok(Pass {
             time_ms,

@@ -2,9 +2,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use highwater_client::mirror::{
-    Chunk, Cluster, Error, Filter, Kind, Offsets, Place, Position, headers,
-};
 use highwater_core::ErrorCode;
 use highwater_core::records::check_stored;
 use highwater_core::wire::Uuid;
@@ -12,9 +9,10 @@ use highwater_core::wire::Uuid;
 use super::draft::Draft;
 use super::manifest::{FullCopy, Log};
 use super::meter::{Meter, waiting_for};
-use crate::mirror::progress;
-use crate::out::Failure;
-use crate::{time, units};
+use crate::io::clock;
+use crate::mirror::{
+    Chunk, Cluster, Error, Filter, Kind, Offsets, Place, Position, Result, headers,
+};
 
 const PARTITIONS_PER_ROUND: usize = 200;
 
@@ -37,17 +35,17 @@ pub(super) struct Pass {
 impl Run {
     pub(super) fn new(cluster: Cluster, draft: Draft, topics: Filter) -> Self {
         Self {
+            meter: Meter::new(draft.console()),
             cluster,
             draft,
             topics,
-            meter: Meter::new(),
             checked_in: BTreeMap::new(),
-            began_ms: time::now(),
+            began_ms: clock::wall_ms(),
         }
     }
 
     /// Reads the metadata, and drops the topics that were deleted or created again.
-    pub(super) async fn refresh(&mut self) -> Result<(), Error> {
+    pub(super) async fn refresh(&mut self) -> Result<()> {
         let topics = &mut self.draft.manifest.topics;
         self.cluster.refresh().await?;
         for (name, topic) in &*topics {
@@ -86,7 +84,7 @@ impl Run {
         &mut self,
         pass: &Pass,
         is_urgent: impl Fn(&Place) -> bool,
-    ) -> Result<Option<Place>, Failure> {
+    ) -> Result<Option<Place>> {
         let mut waiting = VecDeque::from_iter(pass.ends.keys().cloned());
         waiting.retain(|place| {
             let epoch = self.cluster.leader(place).map(|leader| leader.epoch);
@@ -120,7 +118,7 @@ impl Run {
                         self.restart(&place, &error.to_string())
                     }
                     Err(error) if error.kind == Kind::Retriable => failure = Some(error),
-                    Err(error) => return Err(error.into()),
+                    Err(error) => return Err(error),
                 }
                 waiting.push_front(place);
             }
@@ -154,7 +152,7 @@ impl Run {
             format!(
                 "copied {} of {total} offsets ({} in this run), partitions left: {partitions}{}",
                 total.saturating_sub(offsets_left(&self.draft, pass)),
-                units::bytes(self.draft.added_bytes.into()),
+                (self.draft.console().bytes)(self.draft.added_bytes),
                 waiting_for(failure)
             )
         });
@@ -173,11 +171,11 @@ impl Run {
     }
 
     pub(super) fn restart(&mut self, place: &Place, why: &str) {
-        progress(&format!("copying {place} in full, because {why}"));
+        (self.draft.console().progress)(&format!("copying {place} in full, because {why}"));
         self.draft.log(place).restart();
     }
 
-    fn add(&mut self, place: &Place, chunk: Chunk) -> Result<(), Failure> {
+    fn add(&mut self, place: &Place, chunk: Chunk) -> Result<()> {
         let Position {
             end,
             last,
@@ -192,7 +190,7 @@ impl Run {
             log.full_bytes = u64::MAX;
             log.full_copy = Some(FullCopy {
                 expected_from,
-                began: Some((time::now(), checked_in)),
+                began: Some((clock::wall_ms(), checked_in)),
             });
         }
         if expected_from < chunk.start {
@@ -208,7 +206,7 @@ impl Run {
         if let Some((header, _)) = headers(&chunk.batches)
             .find(|(_, bytes)| check_stored(&chunk.batches.slice_ref(bytes)).is_none())
         {
-            return Err(Failure::Said(format!(
+            return Err(Error::fatal(format!(
                 "the batch at offset {} of {place} is corrupt in the cluster",
                 header.base_offset
             )));
@@ -234,7 +232,7 @@ impl Run {
             .configs
             .get("delete.retention.ms");
         let safe_since =
-            time::now().saturating_sub(retention.and_then(|ms| ms.parse().ok()).unwrap_or(0));
+            clock::wall_ms().saturating_sub(retention.and_then(|ms| ms.parse().ok()).unwrap_or(0));
         match self.draft.log(place).full_copy.and_then(|copy| copy.began) {
             None => self.draft.manifest.time_ms > safe_since,
             Some((_, first_epoch)) if first_epoch != leader_epoch => false,
@@ -268,8 +266,8 @@ fn offsets_left(draft: &Draft, pass: &Pass) -> u64 {
 /// Retries an attempt of a [`Run`], and reports what it waits for.
 macro_rules! retry {
     ($run:expr, $attempt:expr) => {
-        highwater_client::mirror_retry!($run.cluster.retry_timeout(), {
-            let result: Result<_, Error> = async { $attempt }.await;
+        $crate::mirror_retry!($run.cluster.retry_timeout(), {
+            let result: $crate::mirror::Result<_> = async { $attempt }.await;
             result.inspect_err(|error| $run.meter.report(|| format!("waiting: {error}")))
         })
     };

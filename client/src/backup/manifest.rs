@@ -3,26 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use highwater_client::mirror::{Configs, Durability, Place};
 use highwater_core::Offset;
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::{Value, json};
 
+use super::access::{Acl, Quota};
 use super::document::Document;
-use crate::mirror::access::{Acl, Quota};
-use crate::time;
+use crate::mirror::{Configs, Durability, Place};
 
 /// With its indexes, all that a restore needs. It refers to no other manifest.
 #[derive(Default, Debug, Serialize, Deserialize)]
-pub(super) struct Manifest {
+pub struct Manifest {
     pub(super) cluster_id: String,
     /// When the cut was taken, in milliseconds since the Unix epoch.
-    pub(super) time_ms: i64,
-    pub(super) topics: BTreeMap<String, Topic>,
+    pub time_ms: i64,
+    pub topics: BTreeMap<String, Topic>,
     /// `None` if they were left out.
     pub(super) acls: Option<BTreeSet<Acl>>,
     pub(super) quotas: Option<Vec<Quota>>,
-    pub(super) warnings: BTreeSet<String>,
+    pub warnings: BTreeSet<String>,
     /// Set in a checkpoint.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) unfinished: Option<Unfinished>,
@@ -40,27 +38,27 @@ pub(super) struct Unfinished {
 }
 
 #[derive(Default, Debug, Serialize, Deserialize)]
-pub(super) struct Topic {
-    pub(super) id: String,
+pub struct Topic {
+    pub id: String,
     pub(super) configs: Configs,
     /// The topic's own configs that describe replicas and disks, or that Highwater lacks.
     pub(super) other_configs: Configs,
     /// Format 1 has neither of these.
     pub(super) replicas: Option<i16>,
     pub(super) min_insync_replicas: Option<i16>,
-    pub(super) partitions: Vec<Log>,
+    pub partitions: Vec<Log>,
 }
 
 #[derive(Default, Debug, Serialize, Deserialize)]
-pub(super) struct Log {
-    pub(super) start: Offset,
-    pub(super) end: Offset,
+pub struct Log {
+    pub start: Offset,
+    pub end: Offset,
     /// The leader epoch and the end of the last batch.
     pub(super) last: Option<(i32, Offset)>,
     /// A hash of that batch's header.
     pub(super) fingerprint: Option<u32>,
     /// The first offset of each open transaction, by producer id with bit 62 set.
-    pub(super) open: BTreeMap<i64, Offset>,
+    pub open: BTreeMap<i64, Offset>,
     /// The size of the last full copy.
     pub(super) full_bytes: u64,
     /// Set while the partition is being copied from its start.
@@ -68,13 +66,13 @@ pub(super) struct Log {
     pub(super) full_copy: Option<FullCopy>,
     /// The size of all extents.
     #[serde(default)]
-    pub(super) bytes: u64,
+    pub bytes: u64,
     pub(super) newest: Option<Link>,
     /// Format 1 stores them here. For format 2, `index::load` reads them.
     #[serde(default, skip_serializing)]
     pub(super) extents: Vec<Extent>,
     /// Each group's committed offset and metadata.
-    pub(super) groups: BTreeMap<String, (Offset, String)>,
+    pub groups: BTreeMap<String, (Offset, String)>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -174,7 +172,7 @@ impl Manifest {
             .flat_map(|topic| &mut topic.partitions)
     }
 
-    pub(super) fn logs(&self) -> impl Iterator<Item = (Place, &Log)> {
+    pub fn logs(&self) -> impl Iterator<Item = (Place, &Log)> {
         (self.topics.iter()).flat_map(|(name, topic)| {
             (0..)
                 .zip(&topic.partitions)
@@ -184,17 +182,6 @@ impl Manifest {
 
     pub(super) fn extents(&self) -> impl Iterator<Item = &Extent> {
         self.logs().flat_map(|(_, log)| &log.extents)
-    }
-
-    pub(super) fn summary(&self, number: u64) -> Value {
-        json!({
-            "cut": number,
-            "time": time::moment(self.time_ms),
-            "topics": self.topics.len(),
-            "groups": BTreeSet::from_iter(self.logs().flat_map(|(_, log)| log.groups.keys())).len(),
-            "bytes": self.logs().map(|(_, log)| log.bytes).sum::<u64>(),
-            "warnings": self.warnings,
-        })
     }
 }
 
