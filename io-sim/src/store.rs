@@ -123,6 +123,12 @@ pub fn objects() -> BTreeMap<String, Bytes> {
     objects
 }
 
+/// Returns the setting of [`set_private`]. Unstable.
+#[doc(hidden)]
+pub fn is_private(node: NodeId) -> bool {
+    with_bucket(|bucket| bucket.private.contains(&node))
+}
+
 /// Decides whether a node gets a store of its own the next time that it opens one. Returns the former setting.
 pub fn set_private(node: NodeId, is_private: bool) -> bool {
     with_bucket(|bucket| match is_private {

@@ -9,6 +9,7 @@ mod named;
 mod records;
 mod routes;
 mod sasl;
+mod shapes;
 mod topic;
 pub(crate) mod transactions;
 
@@ -16,7 +17,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use highwater_client::{Connection, Pending};
+use highwater_client::Connection;
 use highwater_core::ErrorCode;
 use highwater_core::wire::generated::{
     ApiVersionsRequest, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest,
@@ -32,6 +33,8 @@ use crate::world::World;
 pub(crate) use named::Described;
 pub(crate) use routes::Leader;
 use routes::Routes;
+use shapes::Shapes;
+pub(crate) use shapes::{Pending, Variable};
 
 /// The APIs of share groups, which are always sent in their latest version.
 const SHARE_APIS: [i16; 7] = [76, 77, 78, 79, 90, 91, 92];
@@ -59,12 +62,14 @@ pub(crate) struct Client {
     /// By api: the version that this client speaks. Drawn when it first hears what the brokers speak.
     versions: BTreeMap<i16, i16>,
     routes: Routes,
+    shapes: Shapes,
 }
 
 impl Client {
     pub(crate) fn new(world: World, name: String, bootstrap: &[String], limit: Duration) -> Self {
         Self {
             topic: world.topics[0].clone(),
+            shapes: Shapes::draw(&world),
             world,
             name,
             bootstrap: bootstrap.to_vec(),
@@ -191,21 +196,8 @@ impl Client {
         Ok(())
     }
 
-    pub(crate) async fn send_as<R: Request>(
-        &mut self,
-        address: &str,
-        request: &R,
-        version: i16,
-    ) -> io::Result<Pending<R>> {
-        let Some(connection) = self.connections.get_mut(address) else {
-            return Err(io::ErrorKind::NotConnected.into());
-        };
-        let sent = connection.send(request, version, self.limit).await;
-        self.answered(address, sent)
-    }
-
     /// Sends a request to a node.
-    pub(crate) async fn send<R: Request>(
+    pub(crate) async fn send<R: Variable>(
         &mut self,
         address: &str,
         request: &R,
@@ -227,7 +219,7 @@ impl Client {
     }
 
     /// Sends a request to a node and waits for its answer.
-    pub(crate) async fn call_at<R: Request>(
+    pub(crate) async fn call_at<R: Variable>(
         &mut self,
         address: &str,
         request: &R,
@@ -238,7 +230,7 @@ impl Client {
     }
 
     /// Sends a request that every node can answer, and waits for the answer.
-    pub(crate) async fn call<R: Request>(&mut self, request: &R) -> io::Result<R::Response> {
+    pub(crate) async fn call<R: Variable>(&mut self, request: &R) -> io::Result<R::Response> {
         let address = self.anyone.clone();
         self.call_at(&address, request).await
     }

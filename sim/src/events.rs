@@ -138,6 +138,7 @@ kinds! {
     RecordsExpired,
     ApplicationSendFailed,
     ApplicationAborted,
+    ProgressAmidFaults,
 }
 
 /// How often each kind was observed, in the order of [`Kind::ALL`].

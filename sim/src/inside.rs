@@ -40,14 +40,22 @@ pub(crate) fn witness(node: &Node) {
 
 /// Each of the nodes, after its next turn.
 pub(crate) async fn look(nodes: &[&Machine]) -> Result<Vec<Node>, String> {
+    let seen = look_within(nodes, TURN).await.into_iter();
+    seen.map(|(id, seen)| seen.ok_or_else(|| format!("node {id} takes no turn")))
+        .collect()
+}
+
+/// Returns each node after its next turn, or `None` if it takes none within `limit`.
+pub(crate) async fn look_within(
+    nodes: &[&Machine],
+    limit: Duration,
+) -> BTreeMap<NodeId, Option<Node>> {
     SEEN.set(nodes.iter().map(|node| (node.id(), None)).collect());
-    let ends = clock::mono() + TURN;
+    let ends = clock::mono() + limit;
     while clock::mono() < ends && SEEN.with_borrow(|seen| seen.values().any(Option::is_none)) {
         clock::sleep(Duration::from_millis(5)).await;
     }
-    let seen = SEEN.take().into_iter();
-    seen.map(|(id, seen)| seen.ok_or_else(|| format!("node {id} takes no turn")))
-        .collect()
+    SEEN.take()
 }
 
 /// Waits until no node's metadata is more than a moment behind another's, or for two minutes.

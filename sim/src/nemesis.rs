@@ -27,6 +27,7 @@ mod corruption;
 mod damage;
 mod disaster;
 mod healing;
+mod hold;
 mod mistakes;
 mod reassign;
 mod recopy;
@@ -77,6 +78,8 @@ pub(crate) struct Nemesis<'a> {
     uncertain_voters: RefCell<BTreeSet<i32>>,
     /// The nodes that have lost fsynced bytes, to corruption or to an old copy of their disk.
     pub(crate) set_back: RefCell<BTreeSet<i32>>,
+    /// The records that must outlive a disaster, once that has happened.
+    evidence: RefCell<disaster::Evidence>,
     /// Keeps an aimed fault apart from one that destroys data.
     exclusive: tokio::sync::Mutex<()>,
     /// The thread's CPU time when the fault phase began, and when it ended.
@@ -100,6 +103,7 @@ impl<'a> Nemesis<'a> {
             amid: Arc::default(),
             uncertain_voters: RefCell::default(),
             set_back: RefCell::default(),
+            evidence: RefCell::default(),
             exclusive: Default::default(),
             cpu_times: Cell::default(),
         }
@@ -266,14 +270,15 @@ impl<'a> Nemesis<'a> {
     }
 
     fn crash(&self, node: &Machine) {
-        // A power loss could take a disaster's evidence.
-        if self.world.allows_loss()
-            || Exclusion::PowerLossWithoutFsync.applies_if(self.plan.flush == FlushPolicy::Os)
-        {
+        if Exclusion::PowerLossWithoutFsync.applies_if(self.plan.flush == FlushPolicy::Os) {
             return self.kill(node);
         }
+        self.cut_power(node);
+    }
+
+    fn cut_power(&self, node: &Machine) {
         self.deeds.borrow_mut().crashes += 1;
-        node.cut_power();
+        self.evidence.borrow_mut().cut_power(node);
     }
 
     fn kill(&self, node: &Machine) {
@@ -292,8 +297,7 @@ impl<'a> Nemesis<'a> {
             node.kill();
         } else if draw::percent(50) && node.has_stopped().await {
             // Whoever has stopped in an orderly way has nothing to lose.
-            self.deeds.borrow_mut().crashes += 1;
-            node.cut_power();
+            self.cut_power(node);
         }
     }
 

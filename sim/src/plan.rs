@@ -115,7 +115,7 @@ pub(crate) struct Plan {
     pub(crate) share: SharePlan,
     /// The expiry time of offsets, transactional ids, producer state and records, if it is seconds and not days.
     pub(crate) expiry: Option<Duration>,
-    /// How the object store behaves until the faults end, if topics are tiered.
+    /// How the object store behaves until the faults end, for tiered topics and backups.
     pub(crate) store: StoreKnobs,
     /// `remote.log.delete.delay.ms`.
     pub(crate) object_delete_delay_ms: u32,
@@ -215,7 +215,7 @@ impl Plan {
         !Exclusion::LossOfLastCopy.applies_if(min < 2 || self.lag_ms < MAY_LAG_MS)
     }
 
-    /// Draws a full seed, except for its mirror.
+    /// Draws a full seed, except for the features that `steps.rs` adds.
     pub(crate) fn draw() -> Self {
         // These two need settings under which the other clients cannot be judged.
         match draw::below(100) {
@@ -223,9 +223,7 @@ impl Plan {
             2..5 => return Self::draw_short(Workload::Expiry, false),
             _ => {}
         }
-        let mut features = Feature::ALL.to_vec();
-        features.retain(|feature| *feature != Feature::Mirror);
-        features = draw::subset(&features);
+        let mut features = draw::subset(Feature::OF_SWARM);
         // Sparse seeds are cheaper, and leave more of their faults to each feature.
         if draw::percent(50) {
             features = draw::subset(&features);

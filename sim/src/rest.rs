@@ -4,7 +4,6 @@
 use std::io;
 use std::time::Duration;
 
-use highwater_client::Pending;
 use highwater_core::ErrorCode;
 use highwater_core::wire::generated::FetchRequest;
 use highwater_io_sim::clock;
@@ -12,8 +11,8 @@ use madsim::runtime::NodeHandle;
 use madsim::task::NodeId;
 use madsim::time::timeout;
 
-use crate::client::Client;
 use crate::client::cluster::{Placed, Placement};
+use crate::client::{Client, Pending};
 use crate::crowd::Crowd;
 use crate::library::cluster::{Machine, retransmitted_by};
 use crate::plan::{Feature, Plan};
@@ -123,6 +122,7 @@ pub(crate) async fn needs_others(
         Feature::Topics,
         Feature::Application,
         Feature::Mirror,
+        Feature::Backup,
         Feature::Transactions,
         Feature::ShareGroups,
         Feature::StreamsGroups,

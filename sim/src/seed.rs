@@ -265,6 +265,10 @@ async fn come_to_rest<'a>(
     if draw::percent(30) {
         crowd.stay.tell();
     }
+    if script.recovery(Recovery::Hold).is_some() {
+        crowd.stay.tell();
+        nemesis.hold().await;
+    }
     let isolate_minority = || {
         let core = nemesis.some_majority();
         nemesis.shut_out(&core);

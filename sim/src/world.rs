@@ -8,6 +8,7 @@ use std::time::Duration;
 use highwater_core::coordinator::partition_of;
 use highwater_core::invariant::history::Violation;
 use highwater_core::invariant::replicas::Reign;
+use highwater_core::wire::Uuid;
 use highwater_core::{BrokerId, ErrorCode};
 use highwater_io_sim::{clock, fault};
 use madsim::task::NodeId;
@@ -19,6 +20,9 @@ use crate::library::timeline;
 use crate::plan::{Feature, Features, Plan};
 use crate::time_limit::TimeLimit;
 use crate::topic::{Topic, TopicPlan};
+
+/// Precedes the names of the topics that are deleted and created again.
+pub(crate) const REBORN_PREFIX: &str = "reborn.";
 
 /// The least that producers wait between two requests, once faults are over or there is enough to read.
 const EASY: Duration = Duration::from_millis(200);
@@ -83,6 +87,7 @@ struct State {
     max_skew_ms: i64,
     /// Who was said to lead what.
     reigns: BTreeSet<Reign>,
+    lasting_topics: BTreeMap<String, (Uuid, i32)>,
     /// By address: the machines that the brokers run on.
     machines: BTreeMap<String, NodeId>,
     /// By partition and address: since when a leader that was deposed long ago has answered clients.
@@ -339,6 +344,19 @@ impl World {
             epoch,
             leader: BrokerId(leader),
         });
+    }
+
+    /// A node has described a topic.
+    pub(crate) fn told_topic(&self, name: &str, id: Uuid, partitions: usize) {
+        if !name.starts_with(REBORN_PREFIX) {
+            let known = (id, partitions as i32);
+            self.state().lasting_topics.insert(name.to_owned(), known);
+        }
+    }
+
+    /// Returns the id and the partition count of a topic that is never deleted, if a client has learned them.
+    pub(crate) fn lasting_topic(&self, name: &str) -> Option<(Uuid, i32)> {
+        self.state().lasting_topics.get(name).copied()
     }
 
     /// Who was said to lead what.

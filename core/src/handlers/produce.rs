@@ -71,10 +71,13 @@ pub(crate) fn produce(
                 (Some(acks), _) => produce_one(turn, replicas, resolved, partition, acks, version),
             };
             refused |= result.is_err();
+            let waits = true;
+            mutant!(LaterTopicsNotAwaited => waits = topic_at == 0);
             if let Ok(Accepted {
                 wait_for: Some(mark),
                 ..
             }) = result
+                && waits
             {
                 slots.push(Slot {
                     mark,

@@ -21,7 +21,9 @@ pub(crate) use configs::{
     Described, LONGEST, check_config, check_together, has_nul, is_mirror_config, list_default,
     refusal,
 };
-pub use configs::{ResourceType, addresses, broker_synonym, is_valid_topic_config};
+pub use configs::{
+    ResourceType, addresses, broker_synonym, dynamic_configs, is_valid_topic_config,
+};
 pub(crate) use history::{Place, Point};
 pub(crate) use internal_topics::usable_brokers;
 pub(crate) use lineage::{ElectedEnd, FormerLog, Recovering, skip_epochs};

@@ -7,6 +7,8 @@ pub mod deep;
 pub mod delivery;
 pub mod fast;
 pub mod history;
+#[doc(hidden)]
+pub mod progress;
 pub mod replicas;
 pub mod rest;
 pub mod retold;

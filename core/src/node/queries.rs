@@ -254,6 +254,10 @@ impl Node {
         (self.broker.shares).check_fetches(&self.park, self.broker.replicas.table(), self.options)
     }
 
+    pub(crate) fn shares(&self) -> &crate::share::Shares {
+        &self.broker.shares
+    }
+
     pub(crate) fn fetch_sessions(&self) -> &FetchSessions {
         &self.fetch_sessions
     }

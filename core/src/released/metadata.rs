@@ -13,6 +13,8 @@ pub use crate::command::{
     Feature, JOURNAL_METADATA_VERSION, KAFKA, MEMBERSHIP_METADATA_VERSION, METADATA_VERSION,
     RECOVERY_METADATA_VERSION, TRANSACTION_VERSION,
 };
+#[doc(hidden)]
+pub use crate::image::dynamic_configs;
 pub use crate::image::{
     Delta, Endpoint, Image, PartitionImage, Reassignment, Registration, RemoteLog, ResourceType,
     STORE_ID, Topic, addresses, broker_synonym,

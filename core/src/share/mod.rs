@@ -12,6 +12,7 @@ mod dead_letters;
 mod deliveries;
 mod group;
 mod partition;
+mod progress;
 mod reads;
 mod requests;
 mod responses;

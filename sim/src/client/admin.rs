@@ -21,6 +21,10 @@ use crate::library::draw;
 /// The kind of resource that a topic is (KIP-133).
 const OF_TOPIC: i8 = 2;
 
+/// The operations of IncrementalAlterConfigs.
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+
 const TIMEOUT_MS: i32 = 2_000;
 
 impl Client {
@@ -66,10 +70,21 @@ impl Client {
         name: Str,
         value: Str,
     ) -> io::Result<bool> {
+        self.alter_config(kind, resource, name, Some(value)).await
+    }
+
+    /// Tries once to set a config, or to delete it if `value` is `None`.
+    pub(crate) async fn alter_config(
+        &mut self,
+        kind: ResourceType,
+        resource: Str,
+        name: Str,
+        value: Option<Str>,
+    ) -> io::Result<bool> {
         let config = AlterableConfig {
             name,
-            value: Some(value),
-            ..AlterableConfig::default()
+            config_operation: if value.is_some() { SET } else { DELETE },
+            value,
         };
         let request = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {

@@ -6,7 +6,7 @@ use std::io;
 use highwater_core::wire::generated::{MetadataRequest, UnregisterBrokerRequest};
 
 use super::Client;
-use crate::workload::reborn;
+use crate::world::REBORN_PREFIX;
 use crate::world::TOPIC;
 
 /// Where a partition is, as a node tells it.
@@ -56,7 +56,7 @@ impl Client {
         let (mut partitions, mut transient) = (BTreeMap::new(), BTreeMap::new());
         for topic in &response.topics {
             let name = topic.name.as_deref().unwrap_or_default();
-            let partitions = if name.starts_with(reborn::PREFIX) {
+            let partitions = if name.starts_with(REBORN_PREFIX) {
                 &mut transient
             } else {
                 &mut partitions

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use highwater_core::wire::Message;
 use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -10,10 +11,9 @@ use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, OffsetCommitRequest,
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
-use highwater_core::wire::{Message, Request};
 
-use super::Client;
 use super::groups::{Membership, Told, note, told};
+use super::{Client, Variable};
 
 impl Client {
     pub(crate) async fn consumer_heartbeat(
@@ -65,7 +65,7 @@ impl Client {
         Ok(told(code.unwrap_or(0), ()))
     }
 
-    async fn call_coordinator_with_latest_version<R: Request>(
+    async fn call_coordinator_with_latest_version<R: Variable>(
         &mut self,
         request: &R,
     ) -> io::Result<R::Response> {
@@ -73,7 +73,7 @@ impl Client {
             .await
     }
 
-    pub(crate) async fn call_with_latest_version<R: Request>(
+    pub(crate) async fn call_with_latest_version<R: Variable>(
         &mut self,
         address: &str,
         request: &R,

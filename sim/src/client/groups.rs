@@ -22,7 +22,7 @@ use highwater_core::wire::generated::{
 use highwater_core::wire::{Request as _, Str, Uuid};
 use highwater_core::{ErrorCode, Offset};
 
-use super::Client;
+use super::{Client, Variable};
 
 /// A broker's answer, or its error code.
 pub(crate) type Told<T> = io::Result<Result<T, i16>>;
@@ -108,10 +108,7 @@ impl Client {
         self.reach(&address).await
     }
 
-    async fn ask_coordinator<R: highwater_core::wire::Request>(
-        &mut self,
-        request: &R,
-    ) -> io::Result<R::Response> {
+    async fn ask_coordinator<R: Variable>(&mut self, request: &R) -> io::Result<R::Response> {
         let address = self.coordinator();
         self.call_at(&address, request).await
     }
@@ -153,7 +150,7 @@ impl Client {
     }
 
     /// Calls with as much patience as a rebalance needs.
-    async fn patient<R: highwater_core::wire::Request>(
+    async fn patient<R: Variable>(
         &mut self,
         me: &Membership,
         request: &R,

@@ -4,7 +4,6 @@
 use std::io;
 
 use bytes::Bytes;
-use highwater_client::Pending;
 use highwater_core::ErrorCode;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::delete_records_request::{
@@ -29,21 +28,21 @@ use highwater_core::wire::generated::{
     FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest,
     ProduceRequest,
 };
-use highwater_core::wire::{Records, Request, Str, Uuid};
+use highwater_core::wire::{Records, Str, Uuid};
 
-use super::Client;
 use super::groups::{Told, told};
+use super::{Client, Pending, Variable};
 
 /// The timestamps with which ListOffsets asks for the log start and for the high watermark.
-const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
+pub(super) const EARLIEST: i64 = -2;
+pub(super) const LATEST: i64 = -1;
 
 /// The first versions that name a topic by its id.
 const METADATA_IDS: i16 = 10;
 const DELETE_IDS: i16 = 6;
-const PRODUCE_IDS: i16 = 13;
-const FETCH_IDS: i16 = 13;
-const OFFSET_IDS: i16 = 10;
+pub(super) const PRODUCE_IDS: i16 = 13;
+pub(super) const FETCH_IDS: i16 = 13;
+pub(super) const OFFSET_IDS: i16 = 10;
 
 /// A topic as a node described it.
 #[derive(Clone, Debug)]
@@ -55,19 +54,22 @@ pub(crate) struct Described {
     pub(crate) epochs: Vec<i32>,
 }
 
+/// The size limit of a reader that expects records whenever its partition has any.
+pub(super) const WHOLE: i32 = 10 << 20;
+
 /// Asks for what comes in a partition of this topic from `at` on.
 pub(super) fn fetch(topic: FetchTopic, partition: i32, at: i64, max_wait_ms: i32) -> FetchRequest {
     let partition = FetchPartition {
         partition,
         current_leader_epoch: -1,
         fetch_offset: at,
-        partition_max_bytes: 10 << 20,
+        partition_max_bytes: WHOLE,
         ..FetchPartition::default()
     };
     FetchRequest {
         max_wait_ms,
         min_bytes: 1,
-        max_bytes: 10 << 20,
+        max_bytes: WHOLE,
         topics: vec![FetchTopic {
             partitions: vec![partition],
             ..topic
@@ -113,6 +115,7 @@ impl Client {
             }
         }
         let id = topic.topic_id;
+        self.world.told_topic(name, id, leaders.len());
         Ok(Some(Described {
             id,
             leaders,
@@ -380,7 +383,7 @@ impl Client {
             .map(|row| row.committed_offset))
     }
 
-    async fn ask_of_group<R: Request>(&mut self, request: &R) -> io::Result<R::Response> {
+    async fn ask_of_group<R: Variable>(&mut self, request: &R) -> io::Result<R::Response> {
         let address = self.coordinator();
         self.reach(&address).await?;
         let pending = self.send_as(&address, request, OFFSET_IDS).await?;

@@ -134,6 +134,10 @@ impl Client {
         self.world.told_controller(response.controller_id);
         for topic in &response.topics {
             let name = topic.name.as_deref().unwrap_or_default();
+            if topic.error_code == 0 {
+                self.world
+                    .told_topic(name, topic.topic_id, topic.partitions.len());
+            }
             for row in topic.partitions.iter().filter(|row| row.leader_id >= 0) {
                 let (partition, epoch) = (row.partition_index, row.leader_epoch);
                 self.world

@@ -3,7 +3,6 @@
 
 use std::io;
 
-use highwater_client::Pending;
 use highwater_core::records::build::Producer as Identity;
 use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use highwater_core::wire::generated::fetch_request::FetchTopic;
@@ -23,11 +22,11 @@ use highwater_core::wire::generated::{
     InitProducerIdRequest, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
     TxnOffsetCommitRequest,
 };
-use highwater_core::wire::{Records, Request, Str};
+use highwater_core::wire::{Records, Str};
 
-use super::Client;
 use super::groups::{Told, told};
 use super::named::fetch;
+use super::{Client, Pending, Variable};
 
 /// `key_type` of a transaction.
 const TRANSACTION: i8 = 1;
@@ -52,13 +51,13 @@ impl Client {
         self.find_kind(id, TRANSACTION).await
     }
 
-    async fn ask_as<R: Request>(&mut self, request: &R, version: i16) -> io::Result<R::Response> {
+    async fn ask_as<R: Variable>(&mut self, request: &R, version: i16) -> io::Result<R::Response> {
         let address = self.coordinator();
         self.call_as(&address, request, version).await
     }
 
     /// Sends a request of this version to a node and waits for its answer.
-    async fn call_as<R: Request>(
+    async fn call_as<R: Variable>(
         &mut self,
         address: &str,
         request: &R,

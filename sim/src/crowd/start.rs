@@ -17,8 +17,8 @@ use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
 use crate::workload::{
-    Signal, access, application, ledger, mirror, quitter, quotas, revoker, share, steward, table,
-    watcher,
+    Signal, access, application, backup, configs, ledger, mirror, quitter, quotas, revoker, share,
+    steward, table, watcher,
 };
 
 /// When the seed waits for a client to end.
@@ -53,11 +53,18 @@ impl Crowd<'_> {
                 Feature::Admin => self.start_admins(),
                 Feature::Application => self.start_application(),
                 Feature::Mirror => self.start_mirror(),
+                Feature::Backup => self.start_backup(),
                 _ => {}
             }
         }
         self.start_topics(&before_topics);
         self.start_expiring();
+        if plan.has(Feature::DynamicConfigs) {
+            let plan = plan.clone();
+            self.spawn_on_topic(Ends::WithWriters, self.client("config admin"), |client| {
+                configs::run(client, plan)
+            });
+        }
         if plan.has(Feature::Acls) {
             let (targets, drain) = (std::mem::take(&mut self.revocable), self.drain.clone());
             self.spawn_on_topic(Ends::AfterDrain, self.client("revoker"), |client| {
@@ -404,6 +411,13 @@ impl Crowd<'_> {
         let (config, finish) = (self.config("mirror"), self.finish.clone());
         self.spawn(Ends::WithWriters, self.client("mirror"), |client| {
             mirror::run(client.world, config, machines, finish)
+        });
+    }
+
+    fn start_backup(&mut self) {
+        let config = self.config("backup");
+        self.spawn(Ends::WithWriters, self.client("backup"), |client| {
+            backup::run(client.world, config)
         });
     }
 

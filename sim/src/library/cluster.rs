@@ -30,7 +30,7 @@ pub use builder::ClusterBuilder;
 pub(crate) use builder::copy_controller_address;
 pub(crate) use links::restore_link;
 #[cfg(feature = "workloads")]
-pub(crate) use links::{reset_timed_out, retransmitted_by};
+pub(crate) use links::{is_cut, reset_timed_out, retransmitted_by};
 #[cfg(feature = "workloads")]
 pub(crate) use machine::ON_RESTART;
 pub(crate) use machine::{Machine, Status, client_machine};

@@ -44,3 +44,10 @@ pub(crate) fn subset<T: Clone>(choices: &[T]) -> Vec<T> {
     }
     subset
 }
+
+/// Puts the items in a random order.
+pub(crate) fn shuffle<T>(items: &mut [T]) {
+    for last in (1..items.len()).rev() {
+        items.swap(last, below(last as u64 + 1) as usize);
+    }
+}

@@ -19,11 +19,13 @@ use crate::health::Checker;
 use crate::library::cluster::{Machine, client_machine};
 use crate::library::{draw, timeline};
 use crate::plan::{Fault, Feature};
-use evidence::Evidence;
+pub(super) use evidence::Evidence;
 use operator::Operator;
 
-/// The faults around a disaster. A power loss is not among them, because it can make a node forget what it knew to be committed.
-const FAULTS: [Fault; 9] = [
+/// The faults around a disaster.
+const FAULTS: [Fault; 11] = [
+    Fault::PowerCut,
+    Fault::Blackout,
     Fault::Kill,
     Fault::Terminate,
     Fault::Partition,
@@ -70,12 +72,12 @@ impl<'a> Nemesis<'a> {
         let lagging = self.all_but_some();
         for node in &lagging {
             timeline::fault(format!("crash {}, which stays down for a while", node.name));
-            self.kill(node);
+            self.halt(node);
         }
         operator.await_records(draw::within(1..20)).await;
         clock::sleep(draw::ms(1..5_000)).await;
 
-        let evidence = self.cause(disaster, &operator, &backups).await;
+        self.cause(disaster, &operator, &backups).await;
         operator.reuse_names();
         self.inject_while_writing(&operator).await;
 
@@ -87,12 +89,13 @@ impl<'a> Nemesis<'a> {
         // A node that has been down learns of the others' history from a snapshot.
         for node in draw::subset(&all) {
             clock::sleep(draw::ms(1..3_000)).await;
-            self.kill(node);
+            self.halt(node);
             operator.await_records(draw::within(1..20)).await;
             node.restart();
         }
         operator.stop();
         clock::sleep(SETTLING).await;
+        let evidence = self.evidence.take();
         evidence.check_kept(&all)?;
         if disaster == Disaster::Restore {
             evidence.check_history(&all).await?;
@@ -103,6 +106,14 @@ impl<'a> Nemesis<'a> {
             evidence.check_reported(&all, &checker).await?;
         }
         Ok(evidence.len())
+    }
+
+    /// Kills a node, or cuts its power.
+    fn halt(&self, node: &Machine) {
+        match draw::percent(50) {
+            true => self.crash(node),
+            false => self.kill(node),
+        }
     }
 
     fn brokers(&self) -> Vec<String> {
@@ -139,12 +150,7 @@ impl<'a> Nemesis<'a> {
         backups
     }
 
-    async fn cause(
-        &self,
-        disaster: Disaster,
-        operator: &Operator,
-        backups: &[DiskImage],
-    ) -> Evidence {
+    async fn cause(&self, disaster: Disaster, operator: &Operator, backups: &[DiskImage]) {
         let mut witnesses = self.all();
         if disaster == Disaster::Restore || disaster == Disaster::Recover && draw::percent(50) {
             let restored = self.draw_restored();
@@ -159,7 +165,8 @@ impl<'a> Nemesis<'a> {
             // A node that runs may have verified the object a moment ago.
             witnesses.retain(|node| node.is_down());
         }
-        let evidence = Evidence::collect(&witnesses, &operator.acknowledged());
+        self.evidence
+            .replace(Evidence::collect(&witnesses, &operator.acknowledged()));
         match disaster {
             Disaster::Restore => {}
             Disaster::UncleanElections => {
@@ -168,7 +175,7 @@ impl<'a> Nemesis<'a> {
                     self.all().into_iter().partition(|node| node.is_down());
                 draw::subset(&up)
                     .into_iter()
-                    .for_each(|node| self.kill(node));
+                    .for_each(|node| self.halt(node));
                 down.into_iter().for_each(Machine::restart);
                 operator.elect_uncleanly();
                 clock::sleep(draw::ms(1_000..15_000)).await;
@@ -184,7 +191,6 @@ impl<'a> Nemesis<'a> {
             }
         }
         self.revive().await;
-        evidence
     }
 
     /// Returns one node, the controllers, or any nodes.
@@ -202,7 +208,12 @@ impl<'a> Nemesis<'a> {
     /// Stops all nodes, and recovers the cluster from any controller's metadata.
     async fn recover(&self, machine: &NodeHandle) {
         let mut controllers = self.all();
-        controllers.iter().for_each(|node| self.kill(node));
+        if draw::percent(50) {
+            timeline::fault("all nodes lose power".to_owned());
+            controllers.iter().for_each(|node| self.crash(node));
+        } else {
+            controllers.iter().for_each(|node| self.kill(node));
+        }
         controllers.retain(|node| self.plan.is_controller(node.broker));
         let founder = draw::pick(&controllers);
         timeline::fault(format!("recover the cluster from {}", founder.name));
@@ -240,6 +251,10 @@ impl<'a> Nemesis<'a> {
         let result = result
             .await
             .expect("the operator's machine is never killed");
+        if draw::percent(30) {
+            timeline::fault(format!("power loss on {} after `recover`", node.name));
+            fault::lose_unsynced(machine.id());
+        }
         fault::restore_disk(node.id(), &fault::copy_disk(machine.id()));
         let refused = |error: &_| {
             self.world

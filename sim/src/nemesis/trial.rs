@@ -19,10 +19,10 @@ use crate::workload::quitter;
 use crate::{inside, rest};
 
 /// Within which voters elect another leader of the quorum, even if the first attempts fail.
-const ELECTION: Duration = Duration::from_secs(6);
+pub(super) const ELECTION: Duration = Duration::from_secs(6);
 
 /// What a client takes to find another leader, and the disks to sync.
-const CLIENT: Duration = Duration::from_secs(2);
+pub(super) const CLIENT: Duration = Duration::from_secs(2);
 
 /// Within which nodes notice a reset, and connect again.
 const RECONNECTION: Duration = Duration::from_secs(1);

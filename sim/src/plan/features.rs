@@ -79,11 +79,20 @@ features! {
     Application,
     /// A mirror was promoted.
     Mirror,
+    /// A request with added or reordered rows was answered.
+    Shapes,
+    /// A config that was drawn from the table of configs was changed.
+    DynamicConfigs,
+    /// A cut of a backup was restored.
+    Backup,
 }
 
 impl Feature {
     /// The features that describe a topic.
     pub(crate) const OF_TOPICS: &[Self] = Self::ALL.split_at(Self::Consumers as usize).0;
+
+    /// The features that a full seed draws as one subset. Each of the others has a probability of its own.
+    pub(crate) const OF_SWARM: &[Self] = Self::ALL.split_at(Self::Mirror as usize).0;
 }
 
 /// A set of features.

@@ -55,6 +55,8 @@ pub(crate) enum Workload {
     Journal,
     /// An exactly-once application that moves to mirrors of its topics and back, while copiers are killed and run twice.
     Mirror,
+    /// Backups of that application, their expiry and their restores, while the store fails and these commands are killed.
+    Backup,
 }
 
 impl Workload {
@@ -78,6 +80,7 @@ impl Workload {
             Self::StreamsProtocol => &[F::StreamsGroups],
             Self::Journal => &[F::Journal],
             Self::Mirror => &[F::Mirror],
+            Self::Backup => &[F::Backup],
         }
     }
 
@@ -117,7 +120,7 @@ impl Workload {
         match self {
             Self::Share => 8,
             Self::Tiered | Self::ExactlyOnce | Self::Mirror => 5,
-            Self::Table | Self::Produce | Self::ConsumerProtocol => 3,
+            Self::Table | Self::Produce | Self::ConsumerProtocol | Self::Backup => 3,
             Self::Slow | Self::Admin | Self::Application | Self::StreamsProtocol => 1,
             _ => 2,
         }
@@ -133,10 +136,10 @@ impl Workload {
         ])
     }
 
-    /// Returns the workload that `--short` gives to a seed: each in turn. `Mirror` is left out, so that recorded seeds keep theirs.
+    /// Returns the workload that `--short` gives to a seed: each in turn. `Mirror` and `Backup` are left out, so that recorded seeds keep theirs.
     pub(crate) fn of_seed(seed: u64) -> Self {
         let mut all = Self::value_variants().to_vec();
-        all.retain(|workload| *workload != Self::Mirror);
+        all.retain(|workload| !matches!(workload, Self::Mirror | Self::Backup));
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -188,7 +191,7 @@ impl Plan {
             Workload::Journal => plan.favour_replays(),
             Workload::Table => plan.favour_divergence(),
             // The usual producer would take most of the time.
-            Workload::Mirror => {
+            Workload::Mirror | Workload::Backup => {
                 (plan.pause_ms, plan.record_bytes, plan.batch_records) = (0..300, 0, 5)
             }
             Workload::Expiry => plan.shorten_expiry(),

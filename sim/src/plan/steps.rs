@@ -20,7 +20,10 @@ const STEPS_STREAM: u64 = PLAN_STREAM + 1;
 /// The share of long seeds that end with a disaster. They lack the final checks of their workloads.
 const DISASTER_PERCENT: u64 = 5;
 
-/// The full seeds up to this one are the fixed work of CI and the long lane. They draw no mirror, which has seeds of its own there.
+/// The share of seeds that keep their last faults for a while. Their groups have no further members afterwards.
+const HOLD_PERCENT: u64 = 35;
+
+/// The full seeds up to this one are the fixed work of CI and the long lane. They draw no mirror and no backup, which have seeds of their own.
 const FIXED_SEEDS: u64 = 30;
 
 /// The name of a full seed in its script.
@@ -52,6 +55,8 @@ pub(crate) enum Step {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Recovery {
+    /// The last faults stay in effect, and whatever they do not affect must make progress.
+    Hold,
     /// A majority must recover while the other nodes stay away.
     IsolateMinority,
     /// A node of that majority restarts.
@@ -75,7 +80,14 @@ fn draw_plan(seed: u64, workload: Option<Workload>, is_long: bool) -> Plan {
         if workload.is_none() && plan.slow.is_none() && plan.expiry.is_none() && seed > FIXED_SEEDS
         {
             plan.features.set(Feature::Mirror, draw::percent(30));
+            plan.features.set(Feature::Backup, draw::percent(30));
         }
+        plan.features.set(Feature::Shapes, draw::percent(50));
+        // The slow scenario is about the default settings.
+        plan.features.set(
+            Feature::DynamicConfigs,
+            draw::percent(30) && plan.slow.is_none(),
+        );
         if is_long {
             plan.lengthen();
         }
@@ -115,13 +127,16 @@ impl Selection {
             aim,
         } = self;
         let plan = draw_plan(seed, workload, is_long);
-        let allows_disaster = plan.slow.is_none()
-            && !Exclusion::PowerLossWithoutFsync.applies_if(plan.flush == FlushPolicy::Os);
+        let is_slow = plan.slow.is_some();
+        let allows_disaster =
+            !is_slow && !Exclusion::PowerLossWithoutFsync.applies_if(plan.flush == FlushPolicy::Os);
         let mut steps = Stream::new(seed, STEPS_STREAM).scope(|| {
             let mut steps = draw_steps(plan, is_long);
             let is_drawn = draw::percent(DISASTER_PERCENT) && is_long;
             let disaster = Step::Recovery(Recovery::Disaster, entropy::u64());
             steps.extend((allows_disaster && (is_drawn || forces_disaster)).then_some(disaster));
+            let hold = Step::Recovery(Recovery::Hold, entropy::u64());
+            steps.extend((draw::percent(HOLD_PERCENT) && !is_slow).then_some(hold));
             steps
         });
         steps.extend(

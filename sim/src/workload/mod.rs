@@ -2,7 +2,9 @@
 
 pub(crate) mod access;
 pub(crate) mod application;
+pub(crate) mod backup;
 pub(crate) mod batches;
+pub(crate) mod configs;
 pub(crate) mod consumer;
 pub(crate) mod consumer_protocol;
 pub(crate) mod expiry;

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use highwater_client::Pending;
 use highwater_core::ErrorCode;
 use highwater_core::invariant::history::{History, IDEMPOTENT, Value, Violation, judge};
 use highwater_core::records::build::Producer as Identity;
@@ -16,12 +15,10 @@ use highwater_io_sim::clock;
 
 use super::producer::RETRIABLE;
 use super::{Signal, batches};
-use crate::client::Client;
+use crate::client::{Client, Pending};
 use crate::library::draw;
 use crate::plan::Plan;
-
-/// The start of these topics' names.
-pub(crate) const PREFIX: &str = "reborn.";
+use crate::world::REBORN_PREFIX;
 
 /// Names that the producers of one topic may take.
 const NAMES: u64 = 1_000_000;
@@ -72,7 +69,7 @@ impl Owner {
     pub(crate) fn new(client: Client, index: u64, plan: &Plan) -> Self {
         Self {
             client,
-            topic: Str::from(format!("{PREFIX}{index}")),
+            topic: Str::from(format!("{REBORN_PREFIX}{index}")),
             factor: plan.replication_factor,
             me: (index + 1) * NAMES,
             next_number: 0,

@@ -87,7 +87,8 @@ pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: 
             let stored = BTreeSet::from_iter(
                 store::objects()
                     .into_keys()
-                    .filter(|key| !key.starts_with("check/") && !key.contains("/markers/")),
+                    .filter(|key| !key.starts_with("check/") && !key.contains("/markers/"))
+                    .filter(|key| !key.starts_with(super::backup::DIRECTORY)),
             );
             property = if listed.is_subset(&stored) {
                 "orphan"

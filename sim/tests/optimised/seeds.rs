@@ -160,4 +160,24 @@ fn an_application_moves_to_mirrors_and_back() {
         "mirror-hanging",
     );
     check_caught("mirror", "SourceDivergenceUnchecked", "mirror-diverged");
+    check_caught("mirror", "WayBackCommitsAborted", "mirror-back");
+    check_caught("mirror", "WayBackSkipsLastOffsets", "mirror-back");
+}
+
+#[test]
+fn a_bug_that_needs_another_request_shape_or_config_fails_the_seed() {
+    check_caught("table", "LaterTopicsNotAwaited", "acked-durable");
+    check_caught("tiered", "TombstoneRetentionExpiresRecords", "log-start");
+}
+
+/// The final checks allow for this delay.
+#[test]
+fn a_transaction_that_stalls_during_the_faults_fails_the_seed() {
+    check_caught("exactly-once", "MarkersRetriedLate", "progress");
+}
+
+#[test]
+fn backups_are_restored_whole_after_an_expiry() {
+    assert_eq!(pass("--workload backup --seeds 6")["seeds"], 6);
+    check_caught("backup", "ExpiryKeepsOnlyLatest", "backup-intact");
 }

@@ -321,6 +321,7 @@ impl Coordinators<Transactions> {
                     .clamp(BACKOFF_MS.0, BACKOFF_MS.1)
                     .unsigned_abs();
                 let id = id.clone();
+                mutant!(MarkersRetriedLate => backoff = 20_000);
                 fx.arm(TimerId::Markers { log, id }, Duration::from_millis(backoff));
             }
             is_complete = pending.is_none();

@@ -5,7 +5,7 @@ use super::values::{COUNT, Kind, NATURAL};
 
 /// Kafka 4.4's, but for TLS, SASL, plugins and single listeners. Most are about threads and buffers that are not here, and change
 /// nothing.
-const CHANGEABLE: &[(&str, Kind)] = &[
+pub(super) const CHANGEABLE: &[(&str, Kind)] = &[
     ("background.threads", COUNT),
     ("catchup.replication.throttled.rate", Number(0)),
     ("cordoned.log.dirs", Text),

@@ -5,6 +5,7 @@ mod brokers;
 mod ignored;
 mod mirror;
 mod others;
+mod samples;
 mod topics;
 mod values;
 
@@ -25,6 +26,7 @@ use values::Kind;
 
 pub(crate) use mirror::is_mirror_config;
 pub use mirror::is_valid_topic_config;
+pub use samples::dynamic_configs;
 pub use topics::broker_synonym;
 pub use values::addresses;
 
@@ -120,6 +122,9 @@ impl Image {
         topic: &'a BTreeMap<Str, Str>,
         name: &str,
     ) -> Option<&'a str> {
+        mutant!(TombstoneRetentionExpiresRecords => if name == "retention.ms" && topic.contains_key("delete.retention.ms") {
+            return trimmed(topic, "delete.retention.ms");
+        });
         if let Some(value) = trimmed(topic, name) {
             return Some(value);
         }

@@ -59,6 +59,11 @@ pub(crate) fn restore_link(from: NodeId, to: NodeId) {
     });
 }
 
+#[cfg(feature = "workloads")]
+pub(crate) fn is_cut(from: NodeId, to: NodeId) -> bool {
+    LINKS.with_borrow(|links| links.cut_since.contains_key(&(from, to)))
+}
+
 /// Returns the time by which every connection has retransmitted what a restored link had dropped.
 #[cfg(any(test, feature = "workloads"))]
 pub(crate) fn retransmitted_by() -> Duration {

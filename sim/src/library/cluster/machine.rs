@@ -33,6 +33,7 @@ pub(super) struct State {
     pub(super) incarnation: u64,
     /// The disk's count of I/O errors when the process started.
     errors_at_start: u64,
+    is_paused: bool,
 }
 
 /// The state that a process shares with its machine.
@@ -74,6 +75,7 @@ impl Machine {
             status: Status::Starting,
             incarnation: 0,
             errors_at_start: 0,
+            is_paused: false,
         }));
         let shared = Arc::clone(&state);
         let handle = Handle::current();
@@ -154,12 +156,18 @@ impl Machine {
     /// Sends SIGSTOP.
     pub(crate) fn pause(&self) {
         timeline::begin(self.id, Span::Paused(self.id), "paused");
+        lock(&self.state).is_paused = true;
         fault::pause(self.id());
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        lock(&self.state).is_paused
     }
 
     /// Sends SIGCONT.
     pub(crate) fn resume(&self) {
         timeline::end(&Span::Paused(self.id));
+        lock(&self.state).is_paused = false;
         // The tasks of a killed process are only paused, and must stay so.
         if self.process.is_none() || !self.is_down() {
             fault::resume(self.id());
@@ -191,6 +199,7 @@ impl Machine {
         let mut state = lock(&self.state);
         state.status = Status::Starting;
         state.incarnation += 1;
+        state.is_paused = false;
         state.errors_at_start = self.io_errors();
         drop(state);
         if let Some(process) = &self.process {
@@ -234,6 +243,10 @@ impl Machine {
     /// Returns true if the disk has returned EIO to this process. That is the only valid reason for a broker to need a restart.
     pub(crate) fn has_io_errors(&self) -> bool {
         self.io_errors() > lock(&self.state).errors_at_start
+    }
+
+    pub(crate) fn has_healthy_disk(&self) -> bool {
+        !self.has_io_errors() && disk_fault(&fault::disk(self.id())).is_none()
     }
 
     fn io_errors(&self) -> u64 {

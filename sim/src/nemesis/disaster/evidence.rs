@@ -5,6 +5,9 @@
 //! | `evidence-kept` | Some disk or the object store still has the record, if only in quarantine. |
 //! | `history-kept` | After a restore, no active controller lacks the record's topic. |
 //! | `loss-reported` | The partition's leader or a listed object has the record, or the health check fails for that partition. Not after unclean elections. |
+//!
+//! A node does not fsync `highwater.committed`. So a power loss can make it forget that a record is committed, and it may then truncate
+//! that record like any other. Such a record stops being evidence of that node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -24,8 +27,8 @@ use crate::inside;
 use crate::library::cluster::{DATA, Machine};
 
 /// Each record with its topic's id, and with the node that had it.
-#[derive(Debug)]
-pub(super) struct Evidence(Vec<(Sentinel, Uuid, i32)>);
+#[derive(Debug, Default)]
+pub(in crate::nemesis) struct Evidence(Vec<(Sentinel, Uuid, i32)>);
 
 impl Evidence {
     pub(super) fn collect(witnesses: &[&Machine], acknowledged: &[Sentinel]) -> Self {
@@ -48,6 +51,31 @@ impl Evidence {
             }
         }
         Self(evidence)
+    }
+
+    /// Cuts a node's power, and drops the records that this takes from the commit point of its replica.
+    ///
+    /// A record stays if the node had already truncated or quarantined it, because it knew better at that time.
+    pub(in crate::nemesis) fn cut_power(&mut self, node: &Machine) {
+        let topics =
+            BTreeSet::from_iter(self.0.iter().map(|(one, id, _)| (one.topic.clone(), *id)));
+        let commit_points = || {
+            let points = topics.iter().filter_map(|(topic, id)| {
+                let directory = directory(topic);
+                let end = committed(node, &directory).map_or(0, |offsets| offsets.end);
+                (topic_id(node, &directory)? == *id).then_some((*id, end))
+            });
+            BTreeMap::from_iter(points)
+        };
+        let before = commit_points();
+        node.cut_power();
+        let after = commit_points();
+        self.0.retain(|(one, id, witness)| {
+            // A quarantine that had not been fsynced yet is undone.
+            let known_before = before.get(id).copied().unwrap_or(Offset::MAX);
+            let is_forgotten = |known: &Offset| (*known..known_before).contains(&one.offset);
+            *witness != node.broker || !after.get(id).is_some_and(is_forgotten)
+        });
     }
 
     pub(super) fn len(&self) -> u64 {

@@ -1,4 +1,4 @@
-//! The application that moves. It writes one output for each input, in the transaction that commits the input's offset.
+//! The application that moves, or is backed up. It writes one output for each input, in the transaction that commits the input's offset.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -23,29 +23,39 @@ const STATE_WRITER: &str = "mirror-state-writer";
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
-pub(super) struct Written {
+pub(crate) struct Written {
     /// The acknowledged records, by topic and offset.
-    pub(super) records: BTreeMap<(&'static str, Offset), Record>,
+    pub(crate) records: BTreeMap<(&'static str, Offset), Record>,
     /// The attempts that may have been committed. Each record names its attempt in a header.
-    pub(super) committed: BTreeSet<Bytes>,
+    pub(crate) committed: BTreeSet<Bytes>,
     /// The highest log start that was requested.
-    pub(super) starts: BTreeMap<&'static str, Offset>,
+    pub(crate) starts: BTreeMap<&'static str, Offset>,
+    /// The attempts whose commit was acknowledged.
+    pub(crate) confirmed: BTreeSet<Bytes>,
+    /// The last group offset that the processor has read.
+    pub(crate) group_offset: Offset,
+    /// All input below this offset has output whose commit was acknowledged.
+    pub(crate) processed: Offset,
+    /// The highest log start of the input that was requested while earlier records may have had no output.
+    pub(crate) skipped: Offset,
 }
 
 #[derive(Clone, Default)]
-pub(super) struct History(Arc<Mutex<Written>>);
+pub(crate) struct History(Arc<Mutex<Written>>);
 
 impl History {
-    pub(super) fn get(&self) -> MutexGuard<'_, Written> {
+    pub(crate) fn get(&self) -> MutexGuard<'_, Written> {
         self.0.lock().expect("a panic ends the seed")
     }
 }
 
-pub(super) struct Application {
+pub(crate) struct Application {
     world: World,
     client: Client,
-    pub(super) history: History,
-    pub(super) is_compacted: bool,
+    /// Precedes the transactional IDs.
+    prefix: &'static str,
+    pub(crate) history: History,
+    pub(crate) is_compacted: bool,
     attempts: u64,
     /// The open transaction in the state topic, and its attempt.
     open: Option<(Producer, Bytes)>,
@@ -66,16 +76,27 @@ fn record(attempt: &Bytes, key: impl ToString, has_value: bool) -> Record {
 }
 
 impl Application {
-    pub(super) fn new(world: &World, config: &Config, is_compacted: bool) -> Self {
+    pub(crate) fn new(
+        world: &World,
+        config: &Config,
+        prefix: &'static str,
+        is_compacted: bool,
+    ) -> Self {
         let client = config.client().expect("the nodes' addresses are valid");
         Self {
             world: world.clone(),
             client,
+            prefix,
             history: History::default(),
             is_compacted,
             attempts: 0,
             open: None,
         }
+    }
+
+    async fn begin(&mut self, id: &str) -> Result<Producer> {
+        let id = format!("{}{id}", self.prefix);
+        Ok(self.client.transactional_producer(&id, TIMEOUT).await?)
     }
 
     fn attempt(&mut self) -> Bytes {
@@ -124,8 +145,13 @@ impl Application {
         self.history
             .get()
             .committed
+            .extend(commits.then(|| attempt.clone()));
+        self.client.end_transaction(&mut producer, commits).await?;
+        self.history
+            .get()
+            .confirmed
             .extend(commits.then_some(attempt));
-        Ok(self.client.end_transaction(&mut producer, commits).await?)
+        Ok(())
     }
 
     async fn end_of(&mut self, side: &str, topic: &str) -> Result<Offset> {
@@ -135,13 +161,14 @@ impl Application {
             .await?[&0])
     }
 
-    pub(super) async fn run(&mut self, side: &'static str, steps: usize) {
+    pub(crate) async fn run(&mut self, side: &'static str, steps: usize) {
         let mut feeder = persist!(self.client.producer().await?);
         for _ in 0..steps {
             let attempt = self.attempt();
             self.history.get().committed.insert(attempt.clone());
             let records = vec![record(&attempt, "input", true); draw::within(1..4) as usize];
             persist!(self.write(&mut feeder, (side, INPUT), &records).await?);
+            self.history.get().confirmed.insert(attempt);
             let results = (
                 Box::pin(self.process(side)).await,
                 Box::pin(self.write_state(side)).await,
@@ -168,10 +195,7 @@ impl Application {
     /// Processes some input. Returns true if there was none left.
     async fn process(&mut self, side: &str) -> Result<bool> {
         // A new epoch for each transaction, so that no delayed request can end the next one.
-        let mut producer = self
-            .client
-            .transactional_producer(PROCESSOR, TIMEOUT)
-            .await?;
+        let mut producer = self.begin(PROCESSOR).await?;
         let (group, input, attempt) = (
             format!("{side}{GROUP}"),
             format!("{side}{INPUT}"),
@@ -186,6 +210,7 @@ impl Application {
             .and_then(|offsets| offsets.get(&0))
             .copied()
             .unwrap_or(0);
+        self.history.get().group_offset = from;
         let end = self.end_of(side, INPUT).await?;
         if from >= end {
             return Ok(true);
@@ -201,19 +226,19 @@ impl Application {
                 &[(input, [(0, end)].into())].into(),
             )
             .await?;
-        self.end(producer, attempt).await.map(|()| false)
+        self.end(producer, attempt.clone()).await?;
+        let mut history = self.history.get();
+        if history.confirmed.contains(&attempt) {
+            history.processed = end;
+        }
+        Ok(false)
     }
 
     /// Writes to the state topic, and perhaps ends the transaction.
     async fn write_state(&mut self, side: &str) -> Result<()> {
         let (mut producer, attempt) = match self.open.take() {
             Some(open) => open,
-            None => (
-                self.client
-                    .transactional_producer(STATE_WRITER, TIMEOUT)
-                    .await?,
-                self.attempt(),
-            ),
+            None => (self.begin(STATE_WRITER).await?, self.attempt()),
         };
         let records = Vec::from_iter(
             (0..draw::within(1..4)).map(|_| record(&attempt, draw::skewed(7), draw::percent(70))),
@@ -241,6 +266,12 @@ impl Application {
             .entry(topic)
             .and_modify(|start| *start = offset.max(*start))
             .or_insert(offset);
+        {
+            let mut history = self.history.get();
+            if topic == INPUT && offset > history.processed {
+                history.skipped = history.skipped.max(offset);
+            }
+        }
         let name = format!("{side}{topic}");
         let partitions = vec![DeleteRecordsPartition {
             partition_index: 0,
@@ -265,11 +296,7 @@ impl Application {
 
     /// Tries a transaction on a mirror. If its record or its marker took an offset, the mirror would differ from its source.
     pub(super) async fn intrude(&mut self) {
-        let mut producer = persist!(
-            self.client
-                .transactional_producer(PROCESSOR, TIMEOUT)
-                .await?
-        );
+        let mut producer = persist!(self.begin(PROCESSOR).await?);
         let records = [record(&self.attempt(), "intruder", true)];
         if self
             .write(&mut producer, (COPY, OUTPUT), &records)
@@ -284,10 +311,10 @@ impl Application {
     }
 
     /// Aborts the open transactions, and waits for their markers.
-    pub(super) async fn settle(&mut self) {
+    pub(crate) async fn settle(&mut self) {
         self.open = None;
         for id in [PROCESSOR, STATE_WRITER] {
-            persist!(self.client.transactional_producer(id, TIMEOUT).await?);
+            persist!(self.begin(id).await?);
         }
     }
 

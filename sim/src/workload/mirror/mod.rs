@@ -3,7 +3,7 @@
 //! The mirrors are in the same cluster, under a prefix. So every fault hits both sides, and their producer ids collide.
 //! `docs/internals/mirroring.md` lists the invariants.
 
-mod application;
+pub(super) mod application;
 mod checks;
 mod fork;
 
@@ -25,18 +25,18 @@ use crate::world::World;
 use application::Application;
 use checks::Checker;
 
-const INPUT: &str = "mirror-input";
-const OUTPUT: &str = "mirror-output";
+pub(super) const INPUT: &str = "mirror-input";
+pub(super) const OUTPUT: &str = "mirror-output";
 /// Written in long transactions, and either compacted or trimmed.
 pub(crate) const STATE: &str = "mirror-state";
-const TOPICS: [&str; 3] = [INPUT, OUTPUT, STATE];
-const GROUP: &str = "mirror-processor";
+pub(super) const TOPICS: [&str; 3] = [INPUT, OUTPUT, STATE];
+pub(super) const GROUP: &str = "mirror-processor";
 
 /// The prefixes of the two sides.
 const SOURCE: &str = "";
 const COPY: &str = "copy.";
 
-const BACKOFF: Duration = Duration::from_millis(200);
+pub(super) const BACKOFF: Duration = Duration::from_millis(200);
 
 /// Evaluates an attempt until it succeeds. If it never does, the check for progress fails the seed.
 macro_rules! persist {
@@ -46,15 +46,15 @@ macro_rules! persist {
                 Box::pin(async { Ok($attempt) }).await;
             match result {
                 Ok(value) => break value,
-                Err(error) => $crate::library::timeline::note(format_args!(
-                    "the mirror workload retries: {error}"
-                )),
+                Err(error) => {
+                    $crate::library::timeline::note(format_args!("the workload retries: {error}"))
+                }
             }
             highwater_io_sim::clock::sleep($crate::workload::mirror::BACKOFF).await;
         }
     };
 }
-use persist;
+pub(super) use persist;
 
 fn options(config: &Config, topics: &'static [&'static str]) -> Options {
     Options {
@@ -69,6 +69,25 @@ fn options(config: &Config, topics: &'static [&'static str]) -> Options {
         fetch_bytes: draw::pick(&[1, 500, 1 << 20]),
         report: Arc::new(|text| timeline::note(format_args!("copier: {text}"))),
     }
+}
+
+/// Creates the application's topics. Returns true if the state topic is compacted.
+pub(super) async fn create_topics(config: &Config, side: &str) -> bool {
+    let is_compacted = draw::percent(60);
+    for topic in TOPICS {
+        let policy = if is_compacted && topic == STATE {
+            "compact"
+        } else {
+            "delete"
+        };
+        let configs = [
+            ("cleanup.policy", policy),
+            ("delete.retention.ms", draw::pick(&["0", "1000", "3600000"])),
+            ("segment.ms", draw::pick(&["100", "3600000"])),
+        ];
+        create_topic(config, &format!("{side}{topic}"), 1, -1, &configs).await;
+    }
+    is_compacted
 }
 
 /// Runs copiers one after another. Until the faults end, each is killed at some point, and the next may start late.
@@ -93,22 +112,9 @@ pub(crate) async fn run(
     config.retry_timeout = config.retry_timeout.min(Duration::from_secs(3));
     let fork = draw::percent(40)
         .then(|| machines[0].spawn(fork::run(world.clone(), config.clone(), finish.clone())));
-    let is_compacted = draw::percent(60);
-    for topic in TOPICS {
-        let policy = if is_compacted && topic == STATE {
-            "compact"
-        } else {
-            "delete"
-        };
-        let configs = [
-            ("cleanup.policy", policy),
-            ("delete.retention.ms", draw::pick(&["0", "1000", "3600000"])),
-            ("segment.ms", draw::pick(&["100", "3600000"])),
-        ];
-        create_topic(&config, topic, 1, -1, &configs).await;
-    }
+    let is_compacted = create_topics(&config, SOURCE).await;
     let mut options = options(&config, &TOPICS);
-    let mut application = Application::new(&world, &config, is_compacted);
+    let mut application = Application::new(&world, &config, SOURCE, is_compacted);
     let has_backlog = draw::percent(35);
     if has_backlog {
         // Copied batch by batch, so that the input's mirror gets far ahead of the output's.
