@@ -386,8 +386,13 @@ impl Owner {
     /// Waits until what was appended is on stable storage.
     pub(super) async fn sync(&mut self) {
         self.write().await;
-        let event = self.inbox.recv().await.expect("a sync ends");
-        self.take(event).await;
+        loop {
+            match self.inbox.recv().await.expect("a sync ends") {
+                // A real disk may be slow enough for this.
+                Completion::Log(_, LogEvent::FsyncProgress) => {}
+                event => return self.take(event).await,
+            }
+        }
     }
 
     /// Appends until there are several segments, all on stable storage.
