@@ -17,7 +17,7 @@ use crate::library::cluster::Machine;
 use crate::rest::comes_about;
 use crate::world::World;
 
-/// Longer than a node is ever without a turn: it sends heartbeats.
+/// Longer than a node is ever without a turn: it sends heartbeats, or checks for logs to compact.
 const TURN: Duration = Duration::from_secs(10);
 
 thread_local! {

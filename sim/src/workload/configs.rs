@@ -96,6 +96,8 @@ const LIMITS: &[(Limit, &[&str])] = &[
     ),
     // A timer of a millisecond would use up the seed's events.
     (Min(100), &["log.cleaner.backoff.ms"]),
+    // The checks see a node after its next turn, and an idle active controller has no other frequent timer.
+    (Max(1_000), &["log.cleaner.backoff.ms"]),
     // The members' sessions are a few seconds long.
     (
         Max(1_000),

@@ -1,5 +1,6 @@
 //! The shapes of requests that find coordinators and leaders, and of those that coordinators answer.
 
+use highwater_core::ErrorCode;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::offset_commit_request::OffsetCommitRequestPartition;
@@ -168,7 +169,14 @@ impl Shape for AddPartitionsToTxnRequest {
         let row = |other: &Other| Some((other.partition(), ()));
         let layout = Layout::vary(topics, REPEATS, others.collect(), row);
         Box::new(move |response| {
-            layout.restore_rows(&mut response.results_by_topic_v3_and_below, true)
+            let topics = &mut response.results_by_topic_v3_and_below;
+            // The coordinator adds no partition if it does not know one of them yet.
+            for row in topics.iter_mut().flat_map(Entry::rows) {
+                if row.partition_error_code == ErrorCode::OperationNotAttempted.code() {
+                    row.partition_error_code = ErrorCode::UnknownTopicOrPartition.code();
+                }
+            }
+            layout.restore_rows(topics, true)
         })
     }
 }

@@ -107,6 +107,10 @@ impl Shape for FetchRequest {
             let own = &to.client.topic.name;
             others.retain(|other| other.topic.as_ref().is_some_and(|it| it.name != *own));
         }
+        // An added row may leave the workload's row empty: it uses up a size limit or a quota, or ends the wait for a remote read.
+        if self.max_bytes == WHOLE {
+            others.clear();
+        }
         let freedom = Freedom {
             repeats: true,
             splits: true,
@@ -133,10 +137,7 @@ impl Shape for FetchRequest {
                 .extend(gone.map(|(key, partition)| ForgottenTopic::new(key, vec![partition])));
             sessions.extend((!added.is_empty()).then(|| (to.address.to_owned(), added)));
         }
-        // An added row may use up a low limit, and leave the workload's rows empty.
-        if self.max_bytes < WHOLE || layout.added().next().is_none() {
-            self.max_bytes = self.max_bytes.min(draw::pick(&[1, 300, 3_000, i32::MAX]));
-        }
+        self.max_bytes = self.max_bytes.min(draw::pick(&[1, 300, 3_000, i32::MAX]));
         let is_read_committed = self.isolation_level == 1;
         Box::new(move |response| {
             if response.error_code == 0 && response.throttle_time_ms == 0 && !is_incremental {

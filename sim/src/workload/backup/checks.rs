@@ -121,11 +121,10 @@ impl<'a> Checker<'a> {
             let is_table = is_compacted && topic == STATE;
             let mut restored = persist!(self.read(topic).await?);
             // A read that compaction interrupts can see a value and miss its tombstone, so two must agree.
-            while is_table {
+            let mut is_settled = !is_table;
+            while !is_settled {
                 let again = persist!(self.read(topic).await?);
-                if std::mem::replace(&mut restored, again) == restored {
-                    break;
-                }
+                is_settled = std::mem::replace(&mut restored, again) == restored;
             }
             self.check_written(topic, log, &restored);
             let required = self.required(topic, log, promise);
