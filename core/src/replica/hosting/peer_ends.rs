@@ -7,6 +7,8 @@
 //! 1. Broker 3 has offsets 0 to 9, and stops.
 //! 2. Its volume is mounted late, so it starts on an empty directory, and copies offsets 0 to 19.
 //! 3. It restarts on its volume, and fetches from offset 10. That is less than it had, but neither directory has lost anything.
+//!
+//! An end is forgotten once the broker can copy from a third one, because it may quarantine a corrupt log and copy only a part of it again.
 
 use alloc::collections::BTreeMap;
 use core::cmp::Ordering;
@@ -77,6 +79,7 @@ impl PeerEnds {
     ) {
         for partition in table.iter() {
             self.record(turn, partition, broker);
+            self.forget_outdated(turn, partition);
         }
         let Some(registered) = turn.image.brokers.get(&broker) else {
             return;
@@ -118,19 +121,10 @@ impl PeerEnds {
         placed: &PartitionImage,
     ) {
         for (broker, peer) in &mut self.0 {
-            let is_removed = !placed.replicas.contains(broker);
-            // Another leader has seen its new process.
-            let has_rejoined = |end: &StoredEnd| {
-                placed.isr.contains(broker)
-                    && (placed.leader).is_some_and(|id| id != turn.me() && id != *broker)
-                    && turn.image.broker_epoch(*broker) >= Some(end.next_broker_epoch)
-            };
-            let ends = &mut peer.directory.ends;
-            if is_removed || ends.get(&partition.id).is_some_and(has_rejoined) {
-                ends.remove(&partition.id);
-            }
-            if is_removed && let Some(former) = &mut peer.former {
-                former.ends.remove(&partition.id);
+            if !placed.replicas.contains(broker) {
+                for directory in peer.former.iter_mut().chain([&mut peer.directory]) {
+                    directory.ends.remove(&partition.id);
+                }
             }
         }
         if partition.role().epoch() != Some(placed.leader_epoch) {
@@ -140,6 +134,29 @@ impl PeerEnds {
                 if replaced_at != Some(turn.image.index) {
                     self.record(turn, partition, *broker);
                 }
+            }
+        }
+        self.forget_outdated(turn, partition);
+    }
+
+    /// Forgets the ends of the brokers that follow a third one, and that have restarted or are outside the ISR.
+    fn forget_outdated(&mut self, turn: &Turn<'_>, partition: &Partition) {
+        let image = turn.image;
+        let Some(placed) = image.partition(partition.topic_id, partition.number) else {
+            return;
+        };
+        let Some(leader) = placed.leader.filter(|leader| *leader != turn.me()) else {
+            return;
+        };
+        for broker in placed.replicas.iter().filter(|broker| **broker != leader) {
+            let Some(ends) = self.0.get_mut(broker).map(|peer| &mut peer.directory.ends) else {
+                continue;
+            };
+            let has_restarted =
+                |end: &StoredEnd| image.broker_epoch(*broker) >= Some(end.next_broker_epoch);
+            let is_catching_up = image.is_alive(*broker) && !placed.isr.contains(broker);
+            if is_catching_up || ends.get(&partition.id).is_some_and(has_restarted) {
+                ends.remove(&partition.id);
             }
         }
     }

@@ -213,6 +213,51 @@ fn a_leader_compares_a_follower_only_with_what_the_same_directory_had() {
 }
 
 #[test]
+fn a_follower_that_may_have_copied_its_log_again_from_another_leader_has_not_gone_back() {
+    const THIRD: BrokerId = BrokerId(3);
+    // If it runs while the third broker leads, it can quarantine a corrupt log, and copy only the first record.
+    for (runs_before_restart, runs_after_restart) in [(true, false), (false, true), (false, false)]
+    {
+        let (mut alone, ..) = controller();
+        alone.create_topic("single", 2, 1);
+        alone.register(THIRD);
+        alone.create_topic("both", 1, 3);
+        alone.makeshift = true;
+        let lead = |alone: &mut Alone, isr: &[BrokerId]| {
+            crate::waits::change(alone, 0, isr, Some(isr[0]));
+        };
+        lead(&mut alone, &[ME, OTHER]);
+        let epoch = alone.node.image().broker_epoch(OTHER).unwrap();
+        fetch(&mut alone, 0, 0, epoch);
+        for _ in 0..2 {
+            let produce = crate::alone::produce_of(NewRecord::default(), 1, 1000, &[("both", 0)]);
+            alone.ask(9, produce);
+        }
+        fetch(&mut alone, 0, 2, epoch);
+
+        if runs_before_restart {
+            lead(&mut alone, &[THIRD, ME]);
+        }
+        alone.fire(TimerId::BrokerSession(OTHER));
+        lead(&mut alone, &[THIRD, ME]);
+        if !runs_after_restart {
+            lead(&mut alone, &[ME, THIRD]);
+        }
+        let code = alone.register_as(OTHER, |request| request.incarnation_id = Uuid([9; 16]));
+        assert_eq!(code, 0);
+        lead(&mut alone, &[ME, THIRD]);
+        let epoch = alone.node.image().broker_epoch(OTHER).unwrap();
+        fetch(&mut alone, 0, 1, epoch);
+        let has_run = (runs_before_restart, runs_after_restart);
+        assert_eq!(
+            is_reported(&alone),
+            has_run == (false, false),
+            "{has_run:?}"
+        );
+    }
+}
+
+#[test]
 fn a_broker_does_not_compare_its_directory_with_the_bookmark_of_an_empty_one() {
     let record_bookmark = |alone: &mut Alone| {
         let (broker_id, index) = (ME.0, alone.node.image().index.0 as i64);
