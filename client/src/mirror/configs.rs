@@ -25,6 +25,8 @@ const TOPIC_RESOURCE: i8 = 2;
 const SET_ON_TOPIC: i8 = 1;
 const BUILT_IN_DEFAULT: i8 = 5;
 pub(super) const MIN_ISR: &str = "min.insync.replicas";
+const MIN_COMPACTION_LAG: &str = "min.compaction.lag.ms";
+const MAX_COMPACTION_LAG: &str = "max.compaction.lag.ms";
 pub(super) const TOPICS_PER_REQUEST: usize = 100;
 
 /// These decide which records exist, so they are copied even if they have Kafka's defaults.
@@ -82,9 +84,17 @@ impl TopicConfigs {
             .0
             .iter()
             .filter(|(name, value, _)| is_copied(name, value));
-        copied
+        let mut copied: Configs = copied
             .map(|(name, value, _)| (name.to_string(), value.to_string()))
-            .collect()
+            .collect();
+        // A topic can inherit lags that a broker refuses as a topic's own. The minimum is the one that the cleaner obeys.
+        let lag = |name| copied.get(name)?.trim().parse::<i64>().ok();
+        if let (Some(min), Some(max)) = (lag(MIN_COMPACTION_LAG), lag(MAX_COMPACTION_LAG))
+            && min > max
+        {
+            copied.insert(MAX_COMPACTION_LAG.to_owned(), min.to_string());
+        }
+        copied
     }
 
     /// Returns the configs that are set on this topic, and that a copy does not get.
@@ -246,5 +256,23 @@ impl Cluster {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_gets_no_maximum_compaction_lag_below_its_minimum() {
+        for (max, expected) in [("100", "1000"), ("2000", "2000")] {
+            let source = TopicConfigs(vec![
+                (MIN_COMPACTION_LAG.into(), "1000".into(), false),
+                (MAX_COMPACTION_LAG.into(), max.into(), true),
+            ]);
+            let copied = source.copied();
+            assert_eq!(copied[MIN_COMPACTION_LAG], "1000");
+            assert_eq!(copied[MAX_COMPACTION_LAG], expected);
+        }
     }
 }
