@@ -79,6 +79,8 @@ pub(crate) struct World {
 struct State {
     /// A disaster has begun, so violations of the ordinary properties do not count.
     allows_loss: bool,
+    /// An administrator may raise `message.max.bytes`.
+    allows_large_commits: bool,
     /// Addresses of nodes that clients know to be away.
     away: Vec<String>,
     /// The machines of the clients that have had a right revoked.
@@ -242,6 +244,14 @@ impl World {
     /// not wait for it.
     pub(crate) fn eases(&self) {
         self.state().eased = true;
+    }
+
+    pub(crate) fn allow_large_commits(&self) {
+        self.state().allows_large_commits = true;
+    }
+
+    pub(crate) fn allows_large_commits(&self) -> bool {
+        self.state().allows_large_commits
     }
 
     /// True once faults are over.

@@ -60,9 +60,10 @@ impl Crowd<'_> {
         self.start_topics(&before_topics);
         self.start_expiring();
         if plan.has(Feature::DynamicConfigs) {
-            let plan = plan.clone();
-            self.spawn_on_topic(Ends::WithWriters, self.client("config admin"), |client| {
-                configs::run(client, plan)
+            let (plan, client) = (plan.clone(), self.client("config admin"));
+            let choices = configs::draw_choices(&client.world);
+            self.spawn_on_topic(Ends::WithWriters, client, |client| {
+                configs::run(client, plan, choices)
             });
         }
         if plan.has(Feature::Acls) {

@@ -11,6 +11,7 @@ use crate::client::Client;
 use crate::events;
 use crate::library::draw;
 use crate::plan::{Feature, Plan};
+use crate::world::World;
 
 #[derive(Clone, Copy)]
 enum Limit {
@@ -110,8 +111,10 @@ const LIMITS: &[(Limit, &[&str])] = &[
     ),
 ];
 
-/// Returns the configs that may be drawn, with their values.
-fn choices() -> Vec<(ResourceType, &'static str, Vec<String>)> {
+/// A config, and the values that may be drawn for it.
+type Choice = (ResourceType, &'static str, Vec<String>);
+
+fn choices() -> Vec<Choice> {
     let mut all = dynamic_configs();
     for (_, name, values) in &mut all {
         let is_it = |row: &&str| row == name || broker_synonym(row) == Some(name);
@@ -127,10 +130,18 @@ fn choices() -> Vec<(ResourceType, &'static str, Vec<String>)> {
     all
 }
 
-pub(crate) async fn run(mut client: Client, plan: Plan) {
-    let world = client.world.clone();
-    // A seed with few configs changes each of them several times.
+/// Draws the configs that this seed changes. A seed with few of them changes each several times.
+pub(crate) fn draw_choices(world: &World) -> Vec<Choice> {
     let choices = draw::subset(&choices());
+    // This key also limits the batches of `__consumer_offsets`.
+    if choices.iter().any(|it| it.1 == "message.max.bytes") {
+        world.allow_large_commits();
+    }
+    choices
+}
+
+pub(crate) async fn run(mut client: Client, plan: Plan, choices: Vec<Choice>) {
+    let world = client.world.clone();
     let mut brokers = vec![String::new(); 2];
     brokers.extend((1..=plan.brokers).map(|id| id.to_string()));
     while !world.is_eased() {

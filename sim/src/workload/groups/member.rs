@@ -348,7 +348,7 @@ impl Member {
         if draw::percent(10) {
             self.act_as_zombie().await;
         }
-        if draw::below(500) == 0 {
+        if draw::below(500) == 0 && !self.book.world.allows_large_commits() {
             self.commit_too_much().await;
         }
         let told = self.consumer.client.commit(&self.me, &self.processed).await;
