@@ -38,7 +38,11 @@ impl listing::Visit for Crossings {
             let message = M::decode(&mut Reader::new(bytes, 1 << 22), from).unwrap();
             let mut w = Writer::new();
             let result = message.encode(&mut w, to);
-            if result.map(|()| w.into_parts().0).ok() == expected {
+            // Kafka's broker removes the fields of version 2 itself before it encodes. Our schema makes them ignorable instead.
+            let is_more_lenient = M::NAME == "DescribeQuorumResponse" && from >= 2 && to < 2;
+            if result.map(|()| w.into_parts().0).ok() == expected
+                || is_more_lenient && expected.is_none() && result.is_ok()
+            {
                 self.right += 1;
             } else {
                 let refused = expected.is_none();
