@@ -890,6 +890,8 @@ mutants! {
     RestoreSkipsStartedLog = 2115,
     /// A coordinator waits 20 s before it sends a failed marker again.
     MarkersRetriedLate = 2116,
+    /// `highwater recover` does not fsync the new metadata log.
+    RecoverSkipsFsync = 2117,
 }
 
 impl Bug {

@@ -274,16 +274,20 @@ impl Journal {
 
 /// Writes and syncs a frame; returns its length.
 async fn write_frame(file: &File, at: u64, records: &[u8]) -> io::Result<u64> {
+    let len = write_unsynced_frame(file, at, records).await?;
+    file.sync().await.map_err(unknown)?;
+    write_trailer(file, at + len).await;
+    Ok(len)
+}
+
+async fn write_unsynced_frame(file: &File, at: u64, records: &[u8]) -> io::Result<u64> {
     let len = u32::try_from(records.len()).map_err(io::Error::other)?;
     let mut head = [0; FRAME_HEAD];
     head[..4].copy_from_slice(&len.to_be_bytes());
     head[4..].copy_from_slice(&highwater_core::records::crc(records).to_be_bytes());
     let parts = [IoSlice::new(&head), IoSlice::new(records)];
     file.write_at(at, &parts).await?;
-    file.sync().await.map_err(unknown)?;
-    let len = (head.len() + records.len()) as u64;
-    write_trailer(file, at + len).await;
-    Ok(len)
+    Ok((head.len() + records.len()) as u64)
 }
 
 /// Returns the bytes that follow a synced frame which ends at `end`. Their length field is zero, so they are no frame.
@@ -324,7 +328,10 @@ pub(super) async fn read_intact_file(path: &Path) -> io::Result<(Saved, bool)> {
 pub(super) async fn create(folder: &Path, records: Option<&[u8]>) -> io::Result<()> {
     let file = File::open(&folder.join(FILE), Open::CreateNew).await?;
     match records {
-        Some(records) => write_frame(&file, 0, records).await.map(drop),
+        Some(records) => {
+            mutant!(RecoverSkipsFsync => return write_unsynced_frame(&file, 0, records).await.map(drop));
+            write_frame(&file, 0, records).await.map(drop)
+        }
         None => file.sync().await,
     }
 }

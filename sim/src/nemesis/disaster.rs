@@ -5,6 +5,7 @@
 
 mod evidence;
 mod operator;
+mod recovered;
 
 use std::time::Duration;
 
@@ -21,6 +22,7 @@ use crate::library::{draw, timeline};
 use crate::plan::{Fault, Feature};
 pub(super) use evidence::Evidence;
 use operator::Operator;
+use recovered::Recovered;
 
 /// The faults around a disaster.
 const FAULTS: [Fault; 11] = [
@@ -77,7 +79,7 @@ impl<'a> Nemesis<'a> {
         operator.await_records(draw::within(1..20)).await;
         clock::sleep(draw::ms(1..5_000)).await;
 
-        self.cause(disaster, &operator, &backups).await;
+        let recovered = self.cause(disaster, &operator, &backups).await;
         operator.reuse_names();
         self.inject_while_writing(&operator).await;
 
@@ -97,6 +99,9 @@ impl<'a> Nemesis<'a> {
         clock::sleep(SETTLING).await;
         let evidence = self.evidence.take();
         evidence.check_kept(&all)?;
+        if let Some(recovered) = recovered {
+            recovered.check(&all).await?;
+        }
         if disaster == Disaster::Restore {
             evidence.check_history(&all).await?;
         }
@@ -150,8 +155,13 @@ impl<'a> Nemesis<'a> {
         backups
     }
 
-    async fn cause(&self, disaster: Disaster, operator: &Operator, backups: &[DiskImage]) {
-        let mut witnesses = self.all();
+    async fn cause(
+        &self,
+        disaster: Disaster,
+        operator: &Operator,
+        backups: &[DiskImage],
+    ) -> Option<Recovered> {
+        let (mut witnesses, mut recovered) = (self.all(), None);
         if disaster == Disaster::Restore || disaster == Disaster::Recover && draw::percent(50) {
             let restored = self.draw_restored();
             for node in &restored {
@@ -180,7 +190,7 @@ impl<'a> Nemesis<'a> {
                 operator.elect_uncleanly();
                 clock::sleep(draw::ms(1_000..15_000)).await;
             }
-            Disaster::Recover => self.recover(operator.machine()).await,
+            Disaster::Recover => recovered = self.recover(operator.machine()).await,
             Disaster::LostObject => {
                 let mut keys = Vec::from_iter(store::objects().into_keys());
                 keys.retain(|key| key.contains(operator::TOPIC) && key.ends_with(".segment"));
@@ -191,6 +201,7 @@ impl<'a> Nemesis<'a> {
             }
         }
         self.revive().await;
+        recovered
     }
 
     /// Returns one node, the controllers, or any nodes.
@@ -205,8 +216,8 @@ impl<'a> Nemesis<'a> {
         nodes
     }
 
-    /// Stops all nodes, and recovers the cluster from any controller's metadata.
-    async fn recover(&self, machine: &NodeHandle) {
+    /// Stops all nodes, and recovers the cluster from any controller's metadata. Returns `None` if that is refused.
+    async fn recover(&self, machine: &NodeHandle) -> Option<Recovered> {
         let mut controllers = self.all();
         if draw::percent(50) {
             timeline::fault("all nodes lose power".to_owned());
@@ -218,17 +229,18 @@ impl<'a> Nemesis<'a> {
         let founder = draw::pick(&controllers);
         timeline::fault(format!("recover the cluster from {}", founder.name));
         let founded = self.run_recover(machine, founder, RecoveryKind::LostQuorum);
-        let Some(id) = founded.await else {
-            return;
-        };
+        let id = founded.await?;
+        let mut nodes = vec![founder.broker];
         for node in self
             .all()
             .into_iter()
             .filter(|node| node.id() != founder.id())
         {
-            self.run_recover(machine, node, RecoveryKind::Join(id))
-                .await;
+            let joined = self.run_recover(machine, node, RecoveryKind::Join(id));
+            nodes.extend(joined.await.map(|_| node.broker));
         }
+        nodes.retain(|broker| *broker as usize <= self.plan.brokers);
+        Some(Recovered { id, brokers: nodes })
     }
 
     /// Runs `highwater recover` on another machine with the node's disk, because a stopped node runs no task. Returns the join id.
