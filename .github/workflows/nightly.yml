@@ -67,8 +67,8 @@ jobs:
         run: |
           mkdir -p target
           as_root=()
-          # Their disk faults need loop devices, which only root can mount. `deploy` starts containers.
-          if [[ $PART == faults || $PART == jepsen* || $PART == deploy ]]; then
+          # Their disk faults need loop devices, which only root can mount. `deploy` starts containers, and `clients` has tests for root.
+          if [[ $PART == faults || $PART == jepsen* || $PART == deploy || $PART == clients ]]; then
             as_root=(sudo --preserve-env env "PATH=$PATH" "HOME=$HOME")
           fi
           "${as_root[@]}" ci/test --long ${{ matrix.part }} 2>&1 | tee target/long-lane.log
