@@ -268,8 +268,11 @@ impl Peer {
 
 /// Returns this replica's last epoch, and the committed offset that its leader or follower `broker` is known to have stored.
 fn stored_by(broker: BrokerId, partition: &Partition) -> Option<(Epoch, Offset)> {
+    // A follower that lags may begin its copy of a compacted log again, and stop in the middle of that truncation.
+    let may_restart_copy = partition.settings.compaction.is_some() || partition.was_compacted();
     let offset = match partition.leading() {
-        Some((leader, _)) => leader.progress(broker)?.flushed.min(partition.hw()),
+        Some((leader, _)) => Some(leader.progress(broker)?.flushed.min(partition.hw()))
+            .filter(|stored| *stored == partition.hw() || !may_restart_copy)?,
         None => (partition.following()?.0.leader == broker).then(|| partition.hw())?,
     };
     Some((partition.log()?.last_epoch()?, offset))

@@ -258,6 +258,35 @@ fn a_follower_that_may_have_copied_its_log_again_from_another_leader_has_not_gon
 }
 
 #[test]
+fn a_lagging_follower_that_has_truncated_its_copy_of_a_compacted_log_has_not_gone_back() {
+    for (policy, stored) in [("compact", 2), ("compact", 3), ("delete", 2)] {
+        let (mut alone, ..) = controller();
+        alone.create_topic("single", 2, 1);
+        let configs = [("cleanup.policy", policy), ("min.insync.replicas", "1")];
+        alone.ask(7, crate::alone::create_with("both", 1, 2, &configs));
+        alone.makeshift = true;
+        crate::waits::change(&mut alone, 0, &[ME], Some(ME));
+        for _ in 0..3 {
+            let record = NewRecord {
+                key: Some("key".into()),
+                ..NewRecord::default()
+            };
+            alone.ask(9, crate::alone::produce_of(record, 1, 1000, &[("both", 0)]));
+        }
+        let epoch = alone.node.image().broker_epoch(OTHER).unwrap();
+        fetch(&mut alone, 0, stored, epoch);
+        alone.fire(TimerId::BrokerSession(OTHER));
+
+        let code = alone.register_as(OTHER, |request| request.incarnation_id = Uuid([9; 16]));
+        assert_eq!(code, 0);
+        let epoch = alone.node.image().broker_epoch(OTHER).unwrap();
+        fetch(&mut alone, 0, 1, epoch);
+        let case = (policy, stored);
+        assert_eq!(is_reported(&alone), case != ("compact", 2), "{case:?}");
+    }
+}
+
+#[test]
 fn a_broker_does_not_compare_its_directory_with_the_bookmark_of_an_empty_one() {
     let record_bookmark = |alone: &mut Alone| {
         let (broker_id, index) = (ME.0, alone.node.image().index.0 as i64);
