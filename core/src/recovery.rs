@@ -120,6 +120,14 @@ pub fn log_start(checkpoint: Bytes) -> Option<Offset> {
     Some(Checkpoint::decode(checkpoint)?.start)
 }
 
+/// Returns the leader epoch of the record at `offset`, if the checkpoint is intact and covers it. Unstable.
+#[doc(hidden)]
+pub fn epoch_at(checkpoint: Bytes, offset: Offset) -> Option<crate::ids::Epoch> {
+    let checkpoint = Checkpoint::decode(checkpoint)?;
+    let covered = checkpoint.start..checkpoint.recovery_point;
+    (checkpoint.epochs.at(offset)).filter(|_| covered.contains(&offset))
+}
+
 /// The segment that a checkpoint ends in. `None` if it cannot be read.
 pub fn last_segment(checkpoint: Bytes) -> Option<SegmentId> {
     let checkpoint = Checkpoint::decode(checkpoint)?;

@@ -110,15 +110,25 @@ async fn read_log(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>>
     let checkpoint = disk::read_file(&directory.join(checkpoint::FILE))
         .await
         .ok();
+    // A batch's checksum does not cover its leader epoch, which may be the very corruption.
+    let last_record = |batch: StoredBatch| {
+        let record = batch.last_record();
+        let checkpoint = checkpoint.clone().filter(|_| name.ends_with(DAMAGED));
+        let epoch = checkpoint.and_then(|bytes| recovery::epoch_at(bytes, record.offset));
+        StoredRecord {
+            epoch: epoch.unwrap_or(record.epoch),
+            ..record
+        }
+    };
     Ok(Some(QuarantinedLog {
         topic_id,
         partition,
         first: oldest
-            .max(checkpoint.and_then(recovery::log_start))
+            .max(checkpoint.clone().and_then(recovery::log_start))
             .unwrap_or(0),
-        last: last.map(StoredBatch::last_record),
+        last: last.map(last_record),
         has_unread_tail: has_gap || !is_at_end,
-        committed: committed.map(StoredBatch::last_record),
+        committed: committed.map(last_record),
         missing_end: (name.ends_with(DAMAGED) && committed_end < commit_point)
             .then_some(commit_point),
         bookmarks: None,

@@ -583,3 +583,27 @@ fn a_log_is_found_in_a_directory_of_any_name() {
         disk::remove_dir_all(&data).await.unwrap();
     });
 }
+
+#[test]
+fn a_damaged_copy_is_described_with_the_leader_epochs_of_its_checkpoint() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        owner.checkpoint().await;
+        owner.rest().await;
+        let epoch = owner.log.last_epoch();
+        drop(owner);
+        let path = data.join(FOLDER).join("00000000000000000000.log");
+        let mut segment = disk::read_file(&path).await.unwrap().to_vec();
+        // The lowest byte of the only batch's leader epoch.
+        segment[15] ^= 0xff;
+        put(&path, &segment).await;
+        let name = format!("{FOLDER}-damaged");
+        disk::rename(&data.join(FOLDER), &data.join(&name))
+            .await
+            .unwrap();
+        let log = quarantined::read(&data, &name).await.log.unwrap();
+        assert_eq!(log.last.map(|last| last.epoch), epoch);
+        disk::remove_dir_all(&data).await.unwrap();
+    });
+}
