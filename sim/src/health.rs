@@ -97,9 +97,10 @@ pub(crate) async fn check_passes(
         let subject = found.subject.strip_prefix("broker.");
         let node = subject.map_or(found.broker, |id| id.parse().ok());
         let is_set_back = node.is_some_and(|id| set_back.contains(&id));
+        // A finding has no cause if a full or failing disk has refused that line.
         match (found.kind, found.cause) {
             // The files do not tell a gap that a power loss has left from one that a restore has: see `node/src/storage/rollback.rs`.
-            (Kind::RolledBack, Some(Cause::SegmentGap)) => {
+            (Kind::RolledBack, Some(Cause::SegmentGap) | None) => {
                 is_set_back
                     || node
                         .and_then(disk)
@@ -107,7 +108,9 @@ pub(crate) async fn check_passes(
             }
             // No checksum covers a leader epoch, so a copy with a corrupt one looks like that of another history.
             (Kind::RolledBack, _)
-            | (Kind::UnrecoveredCopy, Some(Cause::Corrupt | Cause::UnknownEpoch)) => is_set_back,
+            | (Kind::UnrecoveredCopy, Some(Cause::Corrupt | Cause::UnknownEpoch) | None) => {
+                is_set_back
+            }
             _ => false,
         }
     };
