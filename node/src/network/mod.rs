@@ -26,6 +26,15 @@ use response::{Answer, Asked};
 /// Takes a connection's responses, each with the number of its request. An empty channel of tokio would take a kilobyte.
 pub(crate) type AnswerSender = futures_channel::mpsc::UnboundedSender<(u64, Box<Answer>)>;
 
+/// What a request counts against until the shard has handled it.
+#[derive(Debug, Default)]
+pub(crate) struct Holds {
+    /// A Produce request has this in its buffer instead.
+    pub(crate) _memory: Option<Hold>,
+    /// Its connection's limit of unwritten bytes. Storage keeps it while the batches wait for an I/O thread.
+    pub(crate) unwritten: Option<tokio::sync::OwnedSemaphorePermit>,
+}
+
 /// What a connection reports.
 #[derive(Debug)]
 #[allow(
@@ -35,7 +44,7 @@ pub(crate) type AnswerSender = futures_channel::mpsc::UnboundedSender<(u64, Box<
 pub(crate) enum Event {
     Connected(ConnId, Origin, AnswerSender),
     /// A request, what its response needs of its header, and its share of the memory budget.
-    Request(ReqId, Asked, Request, Option<Hold>),
+    Request(ReqId, Asked, Request, Holds),
     /// The records of a response could not be read.
     Unreadable(Unreadable),
     /// A quota has removed the records from a Fetch response.

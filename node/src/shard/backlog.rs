@@ -11,8 +11,8 @@ use highwater_core::live::{Body, Request};
 use highwater_core::metadata::Image;
 use highwater_core::{ConnId, ReqId};
 
+use crate::network::Holds;
 use crate::network::response::Asked;
-use crate::transport::budget::Hold;
 
 /// The simulator's clock stands still while a request is handled.
 const MIN_COST: Duration = Duration::from_micros(1);
@@ -73,7 +73,7 @@ pub(super) struct Queued {
     pub(super) id: ReqId,
     pub(super) asked: Asked,
     pub(super) request: Request,
-    pub(super) _hold: Option<Hold>,
+    pub(super) holds: Holds,
 }
 
 #[derive(Debug, Default)]
@@ -247,7 +247,7 @@ pub(super) mod tests {
             id,
             asked,
             request,
-            _hold: None,
+            holds: Holds::default(),
         }
     }
 

@@ -12,8 +12,7 @@ use super::backlog::{Class, Queued};
 use crate::io::{buggify, clock};
 use crate::network::fetch_files::Files;
 use crate::network::response::{Answer, Asked};
-use crate::network::{AnswerSender, Event};
-use crate::transport::budget::Hold;
+use crate::network::{AnswerSender, Event, Holds};
 
 /// A connection, as the shard knows it.
 #[derive(Debug)]
@@ -35,7 +34,7 @@ impl Shard {
                 };
                 self.connections.insert(conn, connection);
             }
-            Event::Request(id, asked, request, hold) => self.on_request(id, asked, request, hold),
+            Event::Request(id, asked, request, holds) => self.on_request(id, asked, request, holds),
             Event::Closed(conn) => {
                 self.connections.remove(&conn);
                 if !self.backlog.on_closed(conn) {
@@ -48,7 +47,7 @@ impl Shard {
     }
 
     /// Handles a request at once, or adds it to the backlog.
-    fn on_request(&mut self, id: ReqId, asked: Asked, request: Request, hold: Option<Hold>) {
+    fn on_request(&mut self, id: ReqId, asked: Asked, request: Request, holds: Holds) {
         let may_be_large = asked.may_tell_all();
         if request.client.origin == Origin::Client || may_be_large {
             if !self.backlog.is_empty()
@@ -62,11 +61,12 @@ impl Shard {
                     id,
                     asked,
                     request,
-                    _hold: hold,
+                    holds,
                 });
             }
             self.budget.on_client_request(may_be_large);
         }
+        self.storage.hold_until_written(holds.unwritten);
         self.ask(id, asked, request);
     }
 

@@ -71,7 +71,15 @@ fn asks(shard: &Sender<network::Event>, conn: u64, hold: Option<Hold>) -> Answer
     };
     for event in [
         network::Event::Connected(conn, Origin::Client, answers_in),
-        network::Event::Request(ReqId { conn, seq: 0 }, asked, request, hold),
+        network::Event::Request(
+            ReqId { conn, seq: 0 },
+            asked,
+            request,
+            network::Holds {
+                _memory: hold,
+                unwritten: None,
+            },
+        ),
     ] {
         shard.send(event).expect("it runs");
     }

@@ -101,6 +101,7 @@ impl Shard {
             };
             self.budget.on_client_request(queued.asked.may_tell_all());
             let shareable = Shareable::of(&queued);
+            self.storage.hold_until_written(queued.holds.unwritten);
             self.ask(queued.id, queued.asked, queued.request);
             // A broker that may have been deposed also closes the connection, which each client needs.
             self.budget.shareable =

@@ -6,11 +6,11 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use highwater_core::wire::Uuid;
-use highwater_core::{Append, Cut, LogId, Offset};
+use highwater_core::{Cut, LogId, Offset};
 
 use super::commit::Uncommitted;
 use super::log_files::LogFiles;
-use super::write::Offloaded;
+use super::write::{Offloaded, QueuedAppend};
 
 #[derive(Debug)]
 pub(super) struct LogTable {
@@ -74,7 +74,7 @@ pub(super) struct OpenLog {
     pub(super) phase: Phase,
     pub(super) files: Arc<LogFiles>,
     /// The appends that are not written yet.
-    pub(super) queue: Vec<Append>,
+    pub(super) queue: Vec<QueuedAppend>,
     /// The write that another task is doing. The queue waits for it.
     pub(super) offloaded: Option<Offloaded>,
     /// The core waits for an fsync of appends that are not written yet.

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use highwater_core::mutant;
 use highwater_core::records::PREFIX_LEN;
 use highwater_core::{Append, FlushPolicy, LogEvent, LogId};
-use tokio::sync::oneshot;
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::commit::Written;
 use super::files::LazyFile;
@@ -52,6 +52,10 @@ pub(super) struct Writer {
     offloaded_at: BTreeMap<LogId, Duration>,
     behind: WriteBehind,
     sharing: Sharing,
+    /// The permits of the requests that the core has handled since the last append.
+    new_permits: Vec<OwnedSemaphorePermit>,
+    /// Those that the appends up to the next [`Storage::write`] keep.
+    permits: Permits,
     pub(super) descriptors: DescriptorBudget,
     threads: Pool,
 }
@@ -63,14 +67,33 @@ impl Writer {
             offloaded_at: BTreeMap::new(),
             behind: WriteBehind::new(threads.clone(), completions.clone()),
             sharing: Sharing::default(),
+            new_permits: Vec::new(),
+            permits: None,
             descriptors: DescriptorBudget::new(open_files),
             threads,
         }
     }
 }
 
+type Permits = Option<Arc<[OwnedSemaphorePermit]>>;
+
+/// An append that is neither in its segment nor in its log's tail yet.
+#[derive(Debug)]
+pub(super) struct QueuedAppend {
+    append: Append,
+    _permits: Permits,
+}
+
+impl std::ops::Deref for QueuedAppend {
+    type Target = Append;
+
+    fn deref(&self) -> &Append {
+        &self.append
+    }
+}
+
 /// Consecutive appends to one segment. There is at least one.
-struct Run(Vec<Append>);
+struct Run(Vec<QueuedAppend>);
 
 impl Run {
     fn bytes(&self) -> u64 {
@@ -87,24 +110,19 @@ impl Run {
         bytes.into()
     }
 
-    /// Returns true for a single batch that makes a tail be written at once.
-    fn is_shareable(&self) -> bool {
-        self.0.len() == 1 && self.bytes() >= WRITE_BYTES
-    }
-
-    /// Returns the bytes for a tail.
+    /// Returns the bytes for a tail. A batch is not copied if the tail is written at once because of it.
     fn payload(&self) -> Payload {
-        if !self.is_shareable() {
-            return self.copy().into();
-        }
-        Payload {
-            copied: Bytes::copy_from_slice(&prefix(&self.0[0])),
-            shared: Some(self.0[0].batch.bytes().slice(PREFIX_LEN..)),
+        match &self.0[..] {
+            [one] if u64::from(one.batch.len()) >= WRITE_BYTES => Payload {
+                copied: Bytes::copy_from_slice(&prefix(one)),
+                shared: Some(one.batch.bytes().slice(PREFIX_LEN..)),
+            },
+            _ => self.copy().into(),
         }
     }
 
     async fn write(&self, file: &File) -> io::Result<()> {
-        let prefixes = Vec::from_iter(self.0.iter().map(prefix));
+        let prefixes = Vec::from_iter(self.0.iter().map(|one| prefix(one)));
         let parts = self.0.iter().zip(&prefixes);
         let parts = parts.flat_map(|(one, prefix)| [prefix, one.batch.body()].map(IoSlice::new));
         file.write_at(self.0[0].position, &Vec::from_iter(parts))
@@ -200,8 +218,18 @@ pub(super) enum Step {
 }
 
 impl Storage {
+    /// Keeps a request's permit until the appends of this turn are written, or in their tails.
+    ///
+    /// It is not a part of the request's buffer, because a batch that the journal shares would then keep its connection from reading ahead.
+    pub(crate) fn hold_until_written(&mut self, permit: Option<OwnedSemaphorePermit>) {
+        self.writer.new_permits.extend(permit);
+    }
+
     /// Queues an append. The next call of [`Self::write`] begins to write it.
     pub(crate) fn append(&mut self, append: Append) {
+        if !self.writer.new_permits.is_empty() {
+            self.writer.permits = Some(self.writer.new_permits.drain(..).collect());
+        }
         // The core has been told if the log takes no appends.
         if let Some(log) = self.logs.get_mut(append.log)
             && matches!(log.phase, Phase::Accepting)
@@ -209,13 +237,16 @@ impl Storage {
             if log.queue.is_empty() {
                 self.writer.queued.push(append.log);
             }
-            log.queue.push(append);
+            let _permits = self.writer.permits.clone();
+            log.queue.push(QueuedAppend { append, _permits });
         }
     }
 
     /// Writes everything that is queued, or begins to. Returns the events for the core.
     pub(crate) async fn write(&mut self) -> Vec<(LogId, LogEvent)> {
         let mut events = Vec::new();
+        self.writer.new_permits.clear();
+        self.writer.permits = None;
         self.writer.sharing.copy_overdue(&mut self.logs);
         let is_overdue = |_: &LogId, began: &mut Duration| clock::mono() - *began >= OVERDUE;
         for (id, _) in Vec::from_iter(self.writer.offloaded_at.extract_if(.., is_overdue)) {
@@ -308,9 +339,7 @@ impl Storage {
         } else {
             &self.writer.descriptors
         };
-        // A shared batch that waits for its log's previous commit would keep its connection from reading ahead. An I/O thread copies it.
         if is_small
-            && (!run.is_shareable() || log.uncommitted.is_idle())
             && behind.accepts(&log.files, segment, position + bytes)
             && let Some(file) = log.files.tail.file(segment).or_else(open_file)
             // A tail keeps its descriptor open.

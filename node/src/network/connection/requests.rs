@@ -20,9 +20,9 @@ use super::idle::Idle;
 use super::unwritten::Unwritten;
 use super::{Admission, Entrance, Pending, quotas};
 use crate::io::{clock, task};
-use crate::network::Event;
 use crate::network::response::{self, Answer, Asked};
 use crate::network::security::{Audit, Mute, Session};
+use crate::network::{Event, Holds};
 use crate::telemetry::events::{self, NodeEvent};
 use crate::transport::budget::Hold;
 use crate::transport::framing::{Frames, invalid};
@@ -52,7 +52,6 @@ const SASL_AUTHENTICATE: i16 = 36;
 struct Held {
     frame: Bytes,
     _hold: Hold,
-    _unwritten: Option<OwnedSemaphorePermit>,
 }
 
 impl AsRef<[u8]> for Held {
@@ -266,7 +265,6 @@ impl Requests<'_> {
             let held = Held {
                 frame: body,
                 _hold: hold,
-                _unwritten: unwritten,
             };
             (Bytes::from_owner(held), None)
         } else {
@@ -314,11 +312,15 @@ impl Requests<'_> {
             audit: Audit::of(&request, &mut self.logged_commits),
             ..Pending::new(asked, arrived, None)
         };
+        let holds = Holds {
+            _memory: hold,
+            unwritten,
+        };
         Ok(self.enqueue(pending)
             && self
                 .entrance
                 .events
-                .send(Event::Request(id, asked, request, hold))
+                .send(Event::Request(id, asked, request, holds))
                 .is_ok())
     }
 

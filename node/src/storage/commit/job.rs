@@ -79,11 +79,6 @@ impl Uncommitted {
         self.end = Some(written.end);
     }
 
-    /// Returns true if the log has no commit, neither in flight nor waiting.
-    pub(in crate::storage) fn is_idle(&self) -> bool {
-        self.status == Status::Idle
-    }
-
     pub(in crate::storage) fn unshare(&mut self) {
         self.entry.iter_mut().for_each(PendingEntry::unshare);
     }

@@ -4,6 +4,7 @@ use highwater_core::records::Batch;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::{Cut, Gen};
 use highwater_io_sim::fault;
+use tokio::sync::Semaphore;
 
 use super::journal::{PREPARATION, assert_survives, commit, journaled_with};
 use super::rig::{FOLDER, ID, Owner, TOPIC, options, start};
@@ -25,6 +26,22 @@ impl Many {
             ..options(data)
         };
         Self::open_with(options, count, journal_bytes).await
+    }
+
+    /// Opens one log with an I/O thread, and has the blocks allocated that a tail of large batches needs.
+    async fn with_tail(data: &Path) -> Self {
+        let options = Options {
+            io_threads: 1,
+            ..options(data)
+        };
+        let mut many = Self::open_with(options, 1, 4 << 20).await;
+        for _ in 0..3 {
+            many.append(ID, 100_000).await;
+            many.flushed().await;
+            many.storage.write().await;
+            clock::sleep(PREPARATION / 10).await;
+        }
+        many
     }
 
     pub(super) async fn open_with(options: Options, count: u32, journal_bytes: u64) -> Self {
@@ -147,32 +164,59 @@ fn a_large_batch_is_not_copied_and_survives_a_power_loss() {
 }
 
 #[test]
+fn a_connection_waits_for_its_writes_and_not_for_their_commits() {
+    on_disks(1, async |_, data| {
+        let mut many = Many::with_tail(data).await;
+        ail(|disk| disk.sync_ms = 60_000..60_001);
+        let limit = Arc::new(Semaphore::new(1));
+        let permit = || Arc::clone(&limit).try_acquire_owned().expect("it is free");
+
+        let batch = large_batch(0);
+        let buffer = batch.bytes().clone();
+        many.storage.hold_until_written(Some(permit()));
+        many.queue_batch(ID, batch);
+        assert_eq!(limit.available_permits(), 0);
+        many.storage.write().await;
+        assert!(!buffer.is_unique(), "the journal shares it");
+
+        many.storage.hold_until_written(Some(permit()));
+        many.queue(ID, 2 * MAX_LOG_BYTES);
+        many.storage.write().await;
+        assert_eq!(limit.available_permits(), 0, "an I/O thread writes it");
+        many.storage.wait_for_write(ID).await;
+
+        // The core has rejected this request.
+        many.storage.hold_until_written(Some(permit()));
+        many.storage.write().await;
+        assert_eq!(limit.available_permits(), 1);
+    });
+}
+
+#[test]
 fn a_hung_fsync_keeps_no_request_in_memory() {
     on_disks(1, async |_, data| {
-        let (mut many, other) = (Many::open(data, 2, 4 << 20).await, LogId(1));
-        // This allocates the blocks for the tails.
-        for log in [ID, other].repeat(3) {
-            many.append(log, 100_000).await;
-            many.flushed().await;
-            many.storage.write().await;
-            clock::sleep(PREPARATION / 10).await;
-        }
+        let mut many = Many::with_tail(data).await;
         ail(|disk| disk.sync_ms = 60_000..60_001);
         let mut buffers = Vec::new();
-        for log in [ID, other, ID] {
-            let batch = large_batch(0);
+        for fill in 0..2 {
+            let batch = large_batch(fill);
             buffers.push(batch.bytes().clone());
-            many.queue_batch(log, batch);
+            many.queue_batch(ID, batch);
             many.storage.write().await;
             many.storage.flush(false);
-            clock::sleep(MAX_SHARED / 10).await;
+            clock::sleep(MAX_SHARED / 4).await;
         }
-        // The first batch is in the commit that hangs, the second waits for the journal, and the third for its log's commit.
-        let are_released = || [0, 1, 2].map(|at| buffers[at].is_unique());
-        assert_eq!(are_released(), [true, false, true]);
+        // The first batch is in the commit that hangs, and the second waits for the next one.
+        assert_eq!([0, 1].map(|at| buffers[at].is_unique()), [true, false]);
         clock::sleep(MAX_SHARED).await;
         many.storage.write().await;
-        assert_eq!(are_released(), [true; 3]);
+        assert!(buffers[1].is_unique());
+        heal();
+        let end = many.ends[0].0;
+        assert_eq!(
+            [many.flushed().await, many.flushed().await],
+            [(ID, end - 1), (ID, end)]
+        );
     });
 }
 
