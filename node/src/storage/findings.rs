@@ -47,6 +47,11 @@ pub(crate) async fn store_loss(data: &Path, loss: &Finding) -> io::Result<()> {
     disk::sync_dir(data).await
 }
 
+/// As [`store_loss`], but returns the loss if it could not be stored.
+pub(super) async fn try_store_loss(data: &Path, loss: Finding) -> Result<(), Finding> {
+    store_loss(data, &loss).await.map_err(|_| loss)
+}
+
 fn line(loss: &Finding) -> String {
     let cause = loss.cause.map_or("unknown", Cause::name);
     match &loss.offsets {

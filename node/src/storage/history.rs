@@ -3,15 +3,15 @@
 //! Both histories use the same offsets and leader epochs, and can even have equal batches. So each log has a
 //! [bookmark](Image::bookmark) of the last process that has committed records to it.
 
-use std::io::{self, IoSlice};
+use std::io::IoSlice;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use highwater_core::finding::Cause;
+use highwater_core::finding::{Cause, Finding};
 use highwater_core::metadata::Image;
 use highwater_core::records::crc;
 
-use super::findings::{loss, store_loss};
+use super::findings::{loss, try_store_loss};
 use crate::io::disk::{self, File, Open};
 
 const FILE: &str = "highwater.bookmark";
@@ -55,8 +55,8 @@ impl History {
         }
     }
 
-    /// Reports a log of another history, once. Fails if the marker could not be written.
-    pub(super) async fn check(&self, data: &Path, folder: &str) -> io::Result<()> {
+    /// Reports a log of another history, once. Returns the loss if it could not be stored.
+    pub(super) async fn check(&self, data: &Path, folder: &str) -> Result<(), Finding> {
         let directory = data.join(folder);
         let found = self.known().zip(read(&directory).await);
         let Some((known, bookmark)) = found.filter(|(known, it)| known.image.has_never_passed(it))
@@ -70,7 +70,7 @@ impl History {
                 folder,
                 "the log was written under metadata that the cluster lacks, so its replicas may differ; see docs/troubleshooting.md#unrecovered-replicas"
             );
-            store_loss(data, &loss(folder, Cause::OtherHistory)).await?;
+            try_store_loss(data, loss(folder, Cause::OtherHistory)).await?;
         }
         self.record(&directory).await;
         Ok(())

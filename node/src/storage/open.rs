@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use highwater_core::finding::{Finding, Kind};
 use highwater_core::mutant;
 use highwater_core::probe;
 use highwater_core::recovery::{Recovered, beginning_at};
@@ -234,13 +233,13 @@ impl Opener {
                     &log.recovered,
                 ))
                 .await;
-                let is_unmarked =
-                    end > 0 && Box::pin(history.check(&data, &directory)).await.is_err();
-                if checked.is_err() || is_unmarked || log.lacks_marker {
-                    let _ = watcher.send(Quarantine::Unstored(Finding::new(
-                        Kind::RolledBack,
-                        &*directory,
-                    )));
+                let compared = match end {
+                    0 => Ok(()),
+                    _ => Box::pin(history.check(&data, &directory)).await,
+                };
+                let gap = log.unstored_loss.as_deref().cloned();
+                if let Some(loss) = checked.and(compared).err().or(gap) {
+                    let _ = watcher.send(Quarantine::Unstored(loss));
                 }
             }
             let _ = completions.send(Completion::Opened(id, ticket, or_fault(opened, &directory)));

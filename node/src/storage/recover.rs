@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use highwater_core::finding::Finding;
 use highwater_core::log::Segment;
 use highwater_core::mutant;
 use highwater_core::probe;
@@ -24,8 +25,8 @@ use crate::io::{entropy, task};
 pub(crate) struct OpenedFolder {
     pub(crate) folder: PathBuf,
     pub(crate) recovered: Recovered,
-    /// The log may have been rolled back, and the marker for that could not be written.
-    pub(super) lacks_marker: bool,
+    /// The log may have been rolled back, and the report of that could not be stored.
+    pub(super) unstored_loss: Option<Box<Finding>>,
     /// A log has none of its own, but `cp` puts a copy there if its target exists.
     pub(super) subdirectories: Vec<String>,
 }
@@ -35,7 +36,7 @@ impl OpenedFolder {
         Self {
             folder,
             recovered,
-            lacks_marker: false,
+            unstored_loss: None,
             subdirectories: Vec::new(),
         }
     }
@@ -103,11 +104,14 @@ pub(super) async fn recover(
         disk::sync_dir(&folder).await?;
         on_fsync();
     }
-    let mut lacks_marker = false;
+    let mut unstored_loss = None;
     if cut.is_none() {
         let last_base = files.iter().map(|file| file.id.base).max().unwrap_or(0);
         let kept = take_later_segments(&mut files, &recovered);
-        lacks_marker = !kept.is_empty() && rollback::on_gap(&folder, end, last_base).await.is_err();
+        if !kept.is_empty() {
+            let stored = rollback::on_gap(&folder, end, last_base).await;
+            unstored_loss = stored.err().map(Box::new);
+        }
         quarantine_segments(&folder, &kept, end).await?;
     }
     // A truncation has fsynced the log through the descriptors that wrote it. A rewrite would need space on a copy-on-write file system.
@@ -116,7 +120,7 @@ pub(super) async fn recover(
     Ok(Ok(OpenedFolder {
         folder,
         recovered,
-        lacks_marker,
+        unstored_loss,
         subdirectories: (entries.into_iter())
             .filter_map(|it| it.dir.then_some(it.name))
             .collect(),

@@ -6,13 +6,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Buf;
-use highwater_core::finding::Cause;
+use highwater_core::finding::{Cause, Finding};
 use highwater_core::recovery::Recovered;
 use highwater_core::wire::Uuid;
 use highwater_core::{Epoch, Offset};
 
 use super::checkpoint::{read_checked, write_checked};
-use super::findings::{loss, store_loss};
+use super::findings::{loss, try_store_loss};
 use super::folders::{Owner, held, owner};
 use super::history::History;
 use super::log_files::LogFiles;
@@ -76,13 +76,13 @@ pub(super) async fn lower(directory: &Path, end: Offset) {
     }
 }
 
-/// Reports a log that opens without the last record that it has committed. Fails if the marker could not be written.
+/// Reports a log that opens without the last record that it has committed. Returns the loss if it could not be stored.
 pub(super) async fn check(
     data: &Path,
     name: &str,
     topic_id: Uuid,
     log: &Recovered,
-) -> io::Result<()> {
+) -> Result<(), Finding> {
     let Some(committed) = CommitPoint::read(&held(data, name, topic_id)).await else {
         return Ok(());
     };
@@ -100,9 +100,9 @@ pub(super) async fn check(
 }
 
 /// Reports a segment that begins at `next`, beyond the log's end. A backup may have been copied over the data directory, with its commit
-/// points. A power loss just after a segment was rolled looks the same. Fails if the marker could not be written.
-pub(super) async fn on_gap(directory: &Path, end: Offset, next: Offset) -> io::Result<()> {
-    let (data, name) = split(directory).ok_or(io::ErrorKind::InvalidFilename)?;
+/// points. A power loss just after a segment was rolled looks the same. Returns the loss if it could not be stored.
+pub(super) async fn on_gap(directory: &Path, end: Offset, next: Offset) -> Result<(), Finding> {
+    let (data, name) = split(directory).expect("a log's directory is named after its partition");
     report(data, name, Cause::SegmentGap, end, next).await
 }
 
@@ -112,7 +112,7 @@ async fn report(
     cause: Cause,
     end: Offset,
     former_end: Offset,
-) -> io::Result<()> {
+) -> Result<(), Finding> {
     tracing::error!(
         event = "log_directory_outdated",
         folder,
@@ -120,7 +120,7 @@ async fn report(
         former_end,
         "the partition's log lacks records that it has had, as on an old copy; see docs/troubleshooting.md#unrecovered-replicas"
     );
-    store_loss(data, &loss(folder, cause).at(end..former_end)).await
+    try_store_loss(data, loss(folder, cause).at(end..former_end)).await
 }
 
 async fn held_file(directory: &Path) -> Option<PathBuf> {

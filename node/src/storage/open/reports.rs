@@ -29,9 +29,9 @@ impl Opener {
     pub(in crate::storage) fn store(&self, finding: Finding) {
         self.change_findings(&finding.subject.clone(), async move |data| {
             if finding.kind == Kind::RolledBack {
-                return Some(match findings::store_loss(&data, &finding).await {
+                return Some(match findings::try_store_loss(&data, finding).await {
                     Ok(()) => Quarantine::Other,
-                    Err(_) => Quarantine::Unstored(finding),
+                    Err(loss) => Quarantine::Unstored(loss),
                 });
             }
             // After a failure the directory is listed without its cause. The quarantine that follows has it listed.
