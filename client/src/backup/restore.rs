@@ -11,7 +11,9 @@ use super::manifest::{Log, Manifest};
 use super::replay::replay;
 use super::{access, advise, index};
 use crate::io::clock;
-use crate::mirror::{Cluster, Error, Filter, Groups, Overrides, Place, Result};
+use crate::mirror::{
+    Cluster, Error, Filter, Groups, Overrides, Place, Result, reconcile_compaction_lags,
+};
 use crate::mirror_retry;
 
 const MIN_ISR: &str = "min.insync.replicas";
@@ -169,6 +171,8 @@ fn select(options: &RestoreOptions, manifest: &mut Manifest, warn: fn(&str)) -> 
                 .other_configs
                 .extract_if(.., |key, _| RESTORED_TOO.contains(&key.as_str())),
         );
+        // A backup of release 0.4.0 has them as the topic inherited them.
+        reconcile_compaction_lags(&mut topic.configs);
         topic.configs.extend(options.config.iter().cloned());
         for (key, value) in topic
             .other_configs
@@ -335,4 +339,41 @@ async fn commit_groups(cluster: &mut Cluster, logs: &BTreeMap<Place, &Log>) -> R
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::manifest::Topic;
+    use super::*;
+
+    #[test]
+    fn a_restored_topic_gets_no_maximum_compaction_lag_below_its_minimum() {
+        let lags = [
+            ("min.compaction.lag.ms", "1000"),
+            ("max.compaction.lag.ms", "100"),
+        ];
+        let topic = Topic {
+            configs: lags.map(|(key, value)| (key.into(), value.into())).into(),
+            ..Topic::default()
+        };
+        let mut manifest = Manifest {
+            topics: [("orders".to_owned(), topic)].into(),
+            ..Manifest::default()
+        };
+        let options = RestoreOptions {
+            topics: std::sync::Arc::new(|_| true),
+            groups: None,
+            has_prefix: false,
+            rename: Vec::new(),
+            durability: Overrides::default(),
+            config: Vec::new(),
+            acls: false,
+            quotas: false,
+        };
+        select(&options, &mut manifest, |_| ()).unwrap();
+        assert_eq!(
+            manifest.topics["orders"].configs["max.compaction.lag.ms"],
+            "1000"
+        );
+    }
 }

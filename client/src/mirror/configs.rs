@@ -68,6 +68,16 @@ fn is_copied(name: &str, value: &str) -> bool {
         && is_valid_topic_config(name, value)
 }
 
+/// A topic can inherit lags that a broker refuses as a topic's own. The minimum is the one that the cleaner obeys.
+pub(crate) fn reconcile_compaction_lags(configs: &mut Configs) {
+    let lag = |name| configs.get(name)?.trim().parse::<i64>().ok();
+    if let (Some(min), Some(max)) = (lag(MIN_COMPACTION_LAG), lag(MAX_COMPACTION_LAG))
+        && min > max
+    {
+        configs.insert(MAX_COMPACTION_LAG.to_owned(), min.to_string());
+    }
+}
+
 impl TopicConfigs {
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|one| *one.0 == *name).map(|one| &*one.1)
@@ -87,13 +97,7 @@ impl TopicConfigs {
         let mut copied: Configs = copied
             .map(|(name, value, _)| (name.to_string(), value.to_string()))
             .collect();
-        // A topic can inherit lags that a broker refuses as a topic's own. The minimum is the one that the cleaner obeys.
-        let lag = |name| copied.get(name)?.trim().parse::<i64>().ok();
-        if let (Some(min), Some(max)) = (lag(MIN_COMPACTION_LAG), lag(MAX_COMPACTION_LAG))
-            && min > max
-        {
-            copied.insert(MAX_COMPACTION_LAG.to_owned(), min.to_string());
-        }
+        reconcile_compaction_lags(&mut copied);
         copied
     }
 
