@@ -148,11 +148,16 @@ impl Survey<'_> {
         let Some(leader) = placed.leader.filter(|id| self.is_available(*id, by)) else {
             return false;
         };
+        let has_isr = placed.isr.iter().all(|id| self.is_available(*id, leader));
         if let Need::Leader(..) = need {
-            return true;
+            // After all replicas have crashed, the leader admits no follower until it has compared its log with those of the ISR.
+            let mut replicas = self.nodes[&leader].partitions();
+            return has_isr
+                || !replicas.any(|it| {
+                    (it.topic_id, it.number) == (topic.id, *number) && it.is_unverified()
+                });
         }
         let settings = self.nodes[&leader].topic_settings(topic.id);
-        placed.isr.iter().all(|id| self.is_available(*id, leader))
-            && settings.is_some_and(|it| placed.isr.len() >= it.min_insync_replicas)
+        has_isr && settings.is_some_and(|it| placed.isr.len() >= it.min_insync_replicas)
     }
 }
