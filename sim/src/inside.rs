@@ -18,7 +18,7 @@ use crate::rest::comes_about;
 use crate::world::World;
 
 /// Longer than a node is ever without a turn: it sends heartbeats, or checks for logs to compact.
-const TURN: Duration = Duration::from_secs(10);
+pub(crate) const TURN: Duration = Duration::from_secs(30);
 
 thread_local! {
     /// The nodes that are to be looked at, and what was seen of them last.

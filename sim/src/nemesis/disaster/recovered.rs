@@ -4,17 +4,12 @@
 //! | --- | --- |
 //! | `recovery-lasts` | The recovered cluster has an active controller, and each broker on which the command succeeded is unfenced in it. |
 
-use std::time::Duration;
-
 use highwater_core::BrokerId;
 use highwater_core::invariant::history::Violation;
 use highwater_core::wire::Uuid;
 
 use crate::inside;
 use crate::library::cluster::Machine;
-
-/// An idle single node may take a turn only when its log cleaner wakes.
-const IDLE_TURN: Duration = Duration::from_secs(30);
 
 pub(super) struct Recovered {
     /// The internal cluster id.
@@ -25,7 +20,7 @@ pub(super) struct Recovered {
 impl Recovered {
     pub(super) async fn check(&self, nodes: &[&Machine]) -> Result<(), Violation> {
         let running = Vec::from_iter(nodes.iter().copied().filter(|node| !node.is_down()));
-        let seen = inside::look_within(&running, IDLE_TURN).await;
+        let seen = inside::look_within(&running, inside::TURN).await;
         let controller = (seen.values().flatten())
             .find(|node| node.status().is_controller && node.image().cluster_id == Some(self.id));
         let what = match controller.map(|node| node.image()) {
