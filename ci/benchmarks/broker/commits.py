@@ -7,9 +7,7 @@ import time
 
 from benchmarks.broker.scaling import TOPIC, Row, main_thread_ms
 from benchmarks.broker.scaling import started as started_with
-from benchmarks.broker.standard import StandardLoads
 from benchmarks.broker.stored import append, started
-from support.node import Node
 from support.run import ROOT, Failed, sh
 from support.wire import batch, produce, produced, reply
 
@@ -41,24 +39,10 @@ def fsyncs_waited_for(binary: pathlib.Path) -> float:
             return statistics.mean(waits[IN_FLIGHT:])
 
 
-class MainThreadLoads(StandardLoads):
-    """Counts only the CPU time of a node's main thread."""
-
-    def __init__(self, node: Node) -> None:
-        assert node.process
-        super().__init__("highwater", node.port, [node.process.pid], 1, node.data.parent)
-        self.node = node
-
-    def cpu_seconds(self) -> float:
-        return main_thread_ms(self.node) / 1000
-
-    def flat_out(self) -> float:
-        # Enough records that the JVM's warm-up, in which batches are smaller, hardly counts.
-        return self.run_producer("max", PARTITIONS, 2_000_000, "--throughput", -1)
-
-
 def main_thread_ratio(binary: pathlib.Path) -> float:
     """The flat-out load of the lane `standard`: Kafka's producer, whose requests have eight batches. The two nodes take turns."""
+    # It needs the clients' Python, which the lane enters after its imports.
+    from benchmarks.broker.standard import MainThreadLoads
     with started(binary, 1) as synced, started(binary, 1, flush="os") as unsynced:
         return statistics.median(MainThreadLoads(synced).flat_out() / MainThreadLoads(unsynced).flat_out() for _ in range(5))
 

@@ -4,8 +4,10 @@ import re
 import subprocess
 
 from benchmarks.broker.loads import RECORD_BYTES, Loads
+from benchmarks.broker.scaling import main_thread_ms
 from support.kafka import TOOLS, java
 from support.load import GIB
+from support.node import Node
 from support.pages import recycle_pages
 from support.run import Failed
 
@@ -59,3 +61,19 @@ class StandardLoads(Loads):
                                         "--record-size", RECORD_BYTES)
         for unit, value in (("mean ms", mean), ("p99 ms", p99), ("CPU us/record", used * 1e6)):
             self.add(f"e2e {unit}", value)
+
+
+class MainThreadLoads(StandardLoads):
+    """Counts only the CPU time of a node's main thread."""
+
+    def __init__(self, node: Node) -> None:
+        assert node.process
+        super().__init__("highwater", node.port, [node.process.pid], 1, node.data.parent)
+        self.node = node
+
+    def cpu_seconds(self) -> float:
+        return main_thread_ms(self.node) / 1000
+
+    def flat_out(self) -> float:
+        # Enough records that the JVM's warm-up, in which batches are smaller, hardly counts.
+        return self.run_producer("max", 16, 2_000_000, "--throughput", -1)
