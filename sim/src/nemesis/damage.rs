@@ -198,6 +198,14 @@ impl Nemesis<'_> {
 
     /// Waits until a node has found what has rotted, which nobody tells it.
     async fn is_mended(&self, node: &Machine, path: &Path, rotten: &[u8]) {
+        // A flip in a torn write can happen to restore the right byte, and the journal's replay then restores the others.
+        let is_right = |other: &&Machine| {
+            other.id() != node.id()
+                && fault::content(other.id(), path).is_ok_and(|it| it.starts_with(rotten))
+        };
+        if self.all().iter().any(is_right) {
+            return;
+        }
         let mended = async {
             // Nothing is set aside unless all are in sync.
             self.settled(&self.all()).await?;
