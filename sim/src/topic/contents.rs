@@ -29,6 +29,8 @@ struct Sent {
     row: Row,
     partition: i32,
     transaction: Option<usize>,
+    /// How many rows were sent before its batch.
+    order: usize,
     offset: Option<Offset>,
     is_acked: bool,
 }
@@ -77,6 +79,7 @@ impl Contents {
     }
 
     pub(crate) fn on_send(&mut self, partition: i32, rows: &[Row], transaction: Option<usize>) {
+        let order = self.sent.len();
         let sent = |row: &Row| {
             (
                 row.id,
@@ -84,6 +87,7 @@ impl Contents {
                     row: *row,
                     partition,
                     transaction,
+                    order,
                     offset: None,
                     is_acked: false,
                 },
@@ -230,9 +234,12 @@ impl Contents {
         let all = || self.placed(partition, 0..Offset::MAX);
         let visible = all().filter(|(.., fate)| *fate != Fate::Abandoned);
         let latest = BTreeMap::from_iter(visible.map(|(offset, sent, _)| (sent.row.key, offset)));
-        let required = all().filter(|(offset, Sent { row, .. }, fate)| {
+        let required = all().filter(|(offset, sent @ Sent { row, .. }, fate)| {
             if self.features.has(Feature::Compacted) {
-                *fate == Fate::Committed && row.len.is_some() && latest[&row.key] == *offset
+                *fate == Fate::Committed
+                    && row.len.is_some()
+                    && latest[&row.key] == *offset
+                    && !self.may_be_superseded_unseen(*offset, sent)
             } else {
                 *fate == Fate::Committed || !is_read_committed
             }
@@ -240,6 +247,16 @@ impl Contents {
         required
             .map(|(offset, sent, _)| (offset, sent.row))
             .collect()
+    }
+
+    /// Returns true if a later row of the same key was never acknowledged, and may have been deleted before anything read it.
+    fn may_be_superseded_unseen(&self, offset: Offset, earlier: &Sent) -> bool {
+        let mut later = self.sent.values().filter(|it| {
+            (it.partition, it.row.key) == (earlier.partition, earlier.row.key)
+                && it.order > earlier.order
+        });
+        later.any(|it| it.offset.is_none() && it.transaction.is_none())
+            && offset < self.max_start(earlier.partition)
     }
 
     /// Checks the order of each producer's rows, and that no read has skipped a row.

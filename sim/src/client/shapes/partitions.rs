@@ -68,6 +68,10 @@ impl Shape for ProduceRequest {
                 number: 0,
             };
             let (rows, reporter) = ([Row::draw(id, 100)], to.reporter(other));
+            if let Some(topic) = &other.topic {
+                let (name, partition) = (&topic.name, other.partition());
+                world.note(format_args!("adds {rows:?} for {name}-{partition}"));
+            }
             let batch = match &reporter {
                 Some(client) => client.batch(other.partition(), &rows, Producer::NONE, None),
                 None => Row::encode(&rows, Producer::NONE, Compression::None, false),
