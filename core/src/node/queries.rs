@@ -8,7 +8,7 @@ use super::Node;
 use crate::config::Config;
 use crate::coordinator::{Coordinator, Transactions};
 use crate::finding::Kind;
-use crate::ids::{BrokerId, LogId, Offset, ReqId};
+use crate::ids::{BrokerId, LogId, Offset, ReadId, ReqId};
 use crate::image::Image;
 use crate::monitoring::{OffsetSeen, PartitionSeen, ShareSeen, offset_seen};
 use crate::quorum::{QuorumMember, QuorumRole};
@@ -70,6 +70,13 @@ impl Node {
     /// The partitions on this node.
     pub fn partitions(&self) -> impl Iterator<Item = &Partition> + '_ {
         self.broker.replicas.iter()
+    }
+
+    /// Returns true if a read must return its batches as they are stored. Decompression changes the CRC, by which replicas are
+    /// compared. Unstable.
+    #[doc(hidden)]
+    pub fn needs_stored_batches(&self, log: LogId, read: ReadId) -> bool {
+        self.broker.replicas.is_comparison(log, read)
     }
 
     /// The coordinators on this node, those that still read their logs among them.

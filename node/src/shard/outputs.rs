@@ -144,7 +144,8 @@ impl Shard {
                 self.storage.scan(read, *scan, lookup);
             }
             Effect::Read(read, plan) => {
-                let lookup = self.storage.lookup_for(&plan, &self.node);
+                let mut lookup = self.storage.lookup_for(&plan, &self.node);
+                lookup.is_verbatim = self.node.needs_stored_batches(plan.log, read);
                 self.storage.read(read, plan, lookup);
             }
             Effect::Search(read, plan, timestamp) => {

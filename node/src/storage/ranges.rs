@@ -82,6 +82,8 @@ pub(crate) struct Lookup {
     pub(super) index: Option<IndexFile>,
     /// Leading batches whose records are all older may be skipped.
     pub(crate) timestamp: Option<i64>,
+    /// A read of the core leaves its batches compressed.
+    pub(crate) is_verbatim: bool,
 }
 
 impl Lookup {

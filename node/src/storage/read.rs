@@ -66,7 +66,7 @@ impl Storage {
                 is_once_enough: false,
             }),
             index: self.index_file(plan.log, plan.segment, node),
-            timestamp: None,
+            ..Lookup::default()
         }
     }
 
@@ -84,7 +84,7 @@ impl Storage {
         (check.is_some() || index.is_some()).then_some(Lookup {
             check,
             index,
-            timestamp: None,
+            ..Lookup::default()
         })
     }
 
@@ -175,7 +175,7 @@ impl Storage {
                 return read_headers(file, range).await;
             }
             let bytes = file.read_at(range.start, range.len() as usize).await?;
-            if !any_compressed(&bytes) {
+            if lookup.is_verbatim || !any_compressed(&bytes) {
                 return Ok(bytes);
             }
             let _permit = decompression.acquire().await;

@@ -10,7 +10,7 @@ use highwater_io_sim::fault::{self, DiskImage};
 use highwater_sim::{Cluster, ClusterBuilder, Simulation, sleep};
 
 use crate::moves::{move_to, reassign};
-use crate::roles::{SECOND, client, separate_roles, until, voters};
+use crate::roles::{SECOND, client, partitions, separate_roles, until, voters};
 use crate::tiering::{configure, offsets, restart_all};
 
 const JOURNAL: &str = "/data/__cluster_metadata-0/journal.log";
@@ -756,5 +756,23 @@ fn a_controllers_report_of_later_metadata_lasts_until_it_is_unregistered() {
             .await
             .unwrap();
         until(async || !is_reported().await).await;
+    });
+}
+
+#[test]
+fn a_restart_keeps_a_replica_whose_last_batch_is_compressed() {
+    simulation().run(async |cluster| {
+        let configs = [("compression.type", "gzip")];
+        cluster.create_topic("t", 1, &configs).await;
+        cluster.produce("t", "key", "value".repeat(100)).await;
+        let has_isr = async |size| partitions(&cluster, "t").await[0].isr_nodes.len() == size;
+        // The checkpoint of a clean stop covers the batch, so the follower reads it to compare it with the leader's.
+        fault::terminate(cluster.machine(3));
+        until(async || cluster.exit_status(3).is_some() && has_isr(2).await).await;
+        cluster.restart(3);
+        until(async || has_isr(3).await).await;
+        let mut paths = fault::files(cluster.machine(3)).into_iter().map(|it| it.0);
+        let quarantined = paths.find(|path| path.to_string_lossy().contains("-overruled"));
+        assert_eq!(quarantined, None);
     });
 }
