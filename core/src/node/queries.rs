@@ -75,8 +75,8 @@ impl Node {
     /// Returns true if a read must return its batches as they are stored. Decompression changes the CRC, by which replicas are
     /// compared. Unstable.
     #[doc(hidden)]
-    pub fn needs_stored_batches(&self, log: LogId, read: ReadId) -> bool {
-        self.broker.replicas.is_comparison(log, read)
+    pub fn needs_stored_batches(&self, read: ReadId) -> bool {
+        self.reader.is_comparison(read)
     }
 
     /// The coordinators on this node, those that still read their logs among them.

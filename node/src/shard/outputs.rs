@@ -145,7 +145,7 @@ impl Shard {
             }
             Effect::Read(read, plan) => {
                 let mut lookup = self.storage.lookup_for(&plan, &self.node);
-                lookup.is_verbatim = self.node.needs_stored_batches(plan.log, read);
+                lookup.is_verbatim = self.node.needs_stored_batches(read);
                 self.storage.read(read, plan, lookup);
             }
             Effect::Search(read, plan, timestamp) => {

@@ -93,10 +93,6 @@ impl Comparisons {
 }
 
 impl Replicas {
-    pub(crate) fn is_comparison(&self, log: LogId, read: ReadId) -> bool {
-        (self.comparisons.0.get(&log)).is_some_and(|one| one.read == Some(read))
-    }
-
     /// Sees every completed read. Continues a comparison, or tracks the failures of other reads.
     pub(crate) fn on_chunk(&mut self, turn: &mut Turn<'_>, chunk: &Chunk) {
         if !matches!(chunk.read.owner, Owner::Comparison { .. }) {

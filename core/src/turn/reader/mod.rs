@@ -106,6 +106,10 @@ impl Entry {
 }
 
 impl Reader {
+    pub(crate) fn is_comparison(&self, id: ReadId) -> bool {
+        (self.reads.get(&id)).is_some_and(|it| matches!(it.read.owner, Owner::Comparison { .. }))
+    }
+
     /// Cancels a read, or frees the slot of its chunk.
     pub(crate) fn release(&mut self, id: ReadId) {
         match self.reads.get_mut(&id) {
