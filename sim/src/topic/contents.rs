@@ -3,7 +3,7 @@
 //! A read is checked twice. Its rows must agree at once with all acknowledgements and other reads. What it lacks is judged at the end,
 //! when the outcomes of transactions and the latest row of each key are known.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use highwater_core::Offset;
@@ -35,6 +35,15 @@ struct Sent {
     is_acked: bool,
 }
 
+/// A row that a reader must get if it passes its offset.
+struct Requirement {
+    row: Row,
+    /// This holds for reads that end when at most so many rows have been sent.
+    until_sent: usize,
+}
+
+type Requirements = BTreeMap<Offset, Requirement>;
+
 #[derive(Debug, Default)]
 pub(crate) struct Contents {
     features: Features,
@@ -52,7 +61,8 @@ pub(crate) struct Contents {
     sent: BTreeMap<Value, Sent>,
     /// The rows whose partition and offset an acknowledgement or a read has shown.
     log: BTreeMap<(i32, Offset), Value>,
-    scans: Vec<(i32, Scan)>,
+    /// Each with its partition, and the number of rows that had been sent at its end.
+    scans: Vec<(i32, usize, Scan)>,
     /// By partition: the greatest offset in a DeleteRecords request.
     deleted_below: BTreeMap<i32, Offset>,
 }
@@ -132,7 +142,7 @@ impl Contents {
                 self.fates[number] = Fate::Committed;
             }
         }
-        self.scans.push((partition, scan));
+        self.scans.push((partition, self.sent.len(), scan));
         Ok(())
     }
 
@@ -225,38 +235,43 @@ impl Contents {
         })
     }
 
-    /// Returns the rows that a reader must get if it passes their offsets.
+    /// Returns the rows that a reader must now get if it passes their offsets.
     pub(crate) fn required(
         &self,
         partition: i32,
         is_read_committed: bool,
     ) -> BTreeMap<Offset, Row> {
+        let rows = self.requirements(partition, is_read_committed).into_iter();
+        rows.filter(|(_, it)| self.sent.len() <= it.until_sent)
+            .map(|(offset, it)| (offset, it.row))
+            .collect()
+    }
+
+    fn requirements(&self, partition: i32, is_read_committed: bool) -> Requirements {
         let all = || self.placed(partition, 0..Offset::MAX);
         let visible = all().filter(|(.., fate)| *fate != Fate::Abandoned);
         let latest = BTreeMap::from_iter(visible.map(|(offset, sent, _)| (sent.row.key, offset)));
-        let required = all().filter(|(offset, sent @ Sent { row, .. }, fate)| {
-            if self.features.has(Feature::Compacted) {
-                *fate == Fate::Committed
-                    && row.len.is_some()
-                    && latest[&row.key] == *offset
-                    && !self.may_be_superseded_unseen(*offset, sent)
+        let is_compacted = self.features.has(Feature::Compacted);
+        let required = all().filter(|(offset, Sent { row, .. }, fate)| {
+            if is_compacted {
+                *fate == Fate::Committed && row.len.is_some() && latest[&row.key] == *offset
             } else {
                 *fate == Fate::Committed || !is_read_committed
             }
         });
-        required
-            .map(|(offset, sent, _)| (offset, sent.row))
-            .collect()
-    }
-
-    /// Returns true if a later row of the same key was never acknowledged, and may have been deleted before anything read it.
-    fn may_be_superseded_unseen(&self, offset: Offset, earlier: &Sent) -> bool {
-        let mut later = self.sent.values().filter(|it| {
-            (it.partition, it.row.key) == (earlier.partition, earlier.row.key)
-                && it.order > earlier.order
-        });
-        later.any(|it| it.offset.is_none() && it.transaction.is_none())
-            && offset < self.max_start(earlier.partition)
+        // A row that was never acknowledged can supersede another, and then be deleted before anything reads it.
+        let max_start = self.max_start(partition);
+        let unseen = (self.sent.values())
+            .filter(|it| it.partition == partition && it.offset.is_none())
+            .filter(|it| is_compacted && it.transaction.is_none());
+        let unseen = BTreeSet::from_iter(unseen.map(|it| (it.row.key, it.order)));
+        let requirement = |(offset, &Sent { row, order, .. }, _)| {
+            let mut later = unseen.range((row.key, order + 1)..(row.key, usize::MAX));
+            let first = later.next().filter(|_| offset < max_start);
+            let until_sent = first.map_or(usize::MAX, |(_, order)| *order);
+            (offset, Requirement { row, until_sent })
+        };
+        required.map(requirement).collect()
     }
 
     /// Checks the order of each producer's rows, and that no read has skipped a row.
@@ -280,14 +295,10 @@ impl Contents {
                     );
                 }
             }
-            let required =
-                [false, true].map(|is_read_committed| self.required(partition, is_read_committed));
-            for (_, scan) in self.scans.iter().filter(|(of, _)| *of == partition) {
-                self.check_scan(
-                    partition,
-                    scan,
-                    &required[usize::from(scan.is_read_committed)],
-                )?;
+            let required = [false, true].map(|it| self.requirements(partition, it));
+            for (_, sent_count, scan) in self.scans.iter().filter(|it| it.0 == partition) {
+                let required = &required[usize::from(scan.is_read_committed)];
+                self.check_scan(partition, scan, *sent_count, required)?;
             }
         }
         Ok(())
@@ -297,14 +308,15 @@ impl Contents {
         &self,
         partition: i32,
         scan: &Scan,
-        required: &BTreeMap<Offset, Row>,
+        sent_count: usize,
+        required: &Requirements,
     ) -> Result<(), Violation> {
         let Scan { offsets, rows, .. } = scan;
         for (offset, sent, fate) in self.placed(partition, offsets.clone()) {
             if rows.binary_search_by_key(&offset, |(at, _)| *at).is_ok() {
                 continue;
             }
-            if required.contains_key(&offset) {
+            if (required.get(&offset)).is_some_and(|it| sent_count <= it.until_sent) {
                 let property = if sent.is_acked {
                     "acked-survive"
                 } else {

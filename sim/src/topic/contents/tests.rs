@@ -91,3 +91,28 @@ fn only_deleted_records_may_be_missing_from_the_start_or_from_a_search() {
     assert!(contents.check_search(0, 6, 0, Some((2, 2))).is_ok());
     assert!(contents.check_search(0, 6, 0, Some((3, 3))).is_err());
 }
+
+#[test]
+fn an_unseen_row_excuses_only_later_reads_of_a_log_that_may_have_deleted_it() {
+    let check = |is_sent_first, deleted_below| {
+        let mut contents = Contents::new(Features::of(&[Feature::Compacted]), 1);
+        contents.on_send(0, &[row(0)], None);
+        contents.on_ack(0, 0, &[row(0).id]).unwrap();
+        let empty = Scan {
+            offsets: 0..1,
+            ..Scan::default()
+        };
+        if is_sent_first {
+            contents.on_send(0, &[row(2)], None);
+        }
+        contents.on_read(0, empty).unwrap();
+        if !is_sent_first {
+            contents.on_send(0, &[row(2)], None);
+        }
+        contents.on_delete_records(0, deleted_below);
+        contents.check_reads().is_ok()
+    };
+    assert!(check(true, 2));
+    assert!(!check(false, 2));
+    assert!(!check(true, 0));
+}
