@@ -149,8 +149,14 @@ async fn story(
         if world.violation().is_none() {
             compared_bytes = check_final_state(world, &live, plan).await;
         }
+        let set_back = nemesis.set_back.take();
+        if set_back.is_empty()
+            && let Err(what) = events::one_history()
+        {
+            world.violate("one-history", what);
+        }
         if world.violation().is_none() {
-            health::check_passes(world, plan, &live, &nemesis.set_back.take()).await;
+            health::check_passes(world, plan, &live, &set_back).await;
         }
     };
     let is_unfinished = tokio::select! {
