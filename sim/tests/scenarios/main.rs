@@ -4,6 +4,7 @@
 mod corruption;
 mod deletion;
 mod forks;
+mod histories;
 mod index_files;
 mod moves;
 mod overload;
