@@ -61,7 +61,8 @@ def _(c):
     t = create(c, 2)
     c.tool("topics", "--alter", "--topic", t, "--partitions", 5)
     c.until("5 partitions", lambda: "PartitionCount: 5" in describe(c, t))
-    has(c.tool("topics", "--alter", "--topic", t, "--partitions", 3, code=1).all, "would not be an increase|InvalidPartitions")
+    refused = c.tool("topics", "--alter", "--topic", t, "--partitions", 3, code=1).all
+    has(refused, "would not be an increase|the new count must be higher|InvalidPartitions")
 
 
 @scenario("topics-delete")

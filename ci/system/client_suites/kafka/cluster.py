@@ -86,7 +86,8 @@ def _(c):
 def _(c):
     r = c.tool("broker-api-versions")
     has(r.out, r"Produce\(0\): \d+ to 1\d \[usable: 1\d\]", r"Fetch\(1\): 4 to 1\d", r"ApiVersions\(18\): 0 to \d", r"id: \d+ rack")
-    hasnt(r.all, "ERROR", "UNKNOWN")
+    # The tool has no names for Highwater's own APIs.
+    hasnt(r.all, "ERROR", r"UNKNOWN(?!\(9\d{3}\))")
 
 
 @scenario("cluster-id")
