@@ -4,6 +4,7 @@ mod bookmarks;
 mod cleanup;
 mod commits;
 mod duties;
+mod histories;
 mod logs;
 mod markers;
 mod objects;
@@ -44,6 +45,7 @@ struct Audit {
     objects: objects::Objects,
     rights: rights::Rights,
     votes: votes::Votes,
+    first_quarantine: Option<String>,
 }
 
 /// Starts to audit these nodes.
@@ -58,6 +60,7 @@ pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
         objects: Default::default(),
         rights: Default::default(),
         votes: votes::Votes::new(!world.features.has(Feature::VoterChanges)),
+        first_quarantine: None,
     }));
     highwater::audit::set_auditor(|step| {
         if !matches!(step, Step::Effects(..) | Step::FrameSent(..)) {
@@ -81,6 +84,13 @@ pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
 /// Returns the number of events that the nodes have handled. It measures a seed's work, and is the same in every run.
 pub(crate) fn steps() -> u64 {
     STEPS.get()
+}
+
+/// Checks `one-history`, at the end of a seed in which no node has lost fsynced bytes.
+pub(crate) fn check_one_history(world: &World) {
+    if let Some(what) = AUDIT.with_borrow_mut(|audit| audit.as_mut()?.first_quarantine.take()) {
+        world.violate("one-history", what);
+    }
 }
 
 /// Checks a node after its turn.
@@ -127,15 +137,20 @@ impl Audit {
                 self.votes.on_event(&self.machines, node, event)?;
                 self.logs.on_event(me, node, event)
             }
-            Step::Effects(node, effects) => effects.iter().try_for_each(|effect| {
-                self.logs.on_effect(me, node, effect);
-                self.bookmarks.on_effect(me, effect)?;
-                cleanup::on_effect(node, effect)?;
-                markers::on_effect(node, effect)?;
-                self.objects.on_effect(node, effect)?;
-                self.rights.on_effect(me, node, effect)?;
-                self.commits.on_effect(me, node, effect)
-            }),
+            Step::Effects(node, effects) => {
+                if self.first_quarantine.is_none() {
+                    self.first_quarantine = histories::quarantine_in(me, effects);
+                }
+                effects.iter().try_for_each(|effect| {
+                    self.logs.on_effect(me, node, effect);
+                    self.bookmarks.on_effect(me, effect)?;
+                    cleanup::on_effect(node, effect)?;
+                    markers::on_effect(node, effect)?;
+                    self.objects.on_effect(node, effect)?;
+                    self.rights.on_effect(me, node, effect)?;
+                    self.commits.on_effect(me, node, effect)
+                })
+            }
             Step::FrameReceived(from, frame) => {
                 self.votes.on_received(me, from, frame);
                 Ok(())

@@ -40,8 +40,6 @@ struct Observed {
     two_leaders: Option<String>,
     /// Describes an event that reports lost data.
     data_loss: Option<String>,
-    /// The first replica that was overruled.
-    overruled: Option<String>,
     /// Nodes with a log that failed since the process started.
     failed: BTreeSet<NodeId>,
     /// Nodes that may vote.
@@ -238,11 +236,6 @@ pub(crate) fn nothing_lost() -> Option<Violation> {
     })
 }
 
-/// Checks that no replica gave up its log as that of another history. Only a disaster, or a node that has lost fsynced bytes, causes one.
-pub(crate) fn one_history() -> Result<(), String> {
-    OBSERVED.with_borrow(|observed| observed.overruled.clone().map_or(Ok(()), Err))
-}
-
 /// Counts something that a workload has achieved, for the coverage table.
 pub(crate) fn cover(kind: Kind) {
     OBSERVED.with_borrow_mut(|observed| observed.counts.0[kind as usize] += 1);
@@ -392,12 +385,6 @@ impl Observed {
                 },
             ) => {
                 self.data_loss = Some(format!("{node}: {event:?}"));
-            }
-            NodeEvent::Core(Note::LogFailed {
-                fault: Fault::Overruled { .. },
-                ..
-            }) => {
-                (self.overruled).get_or_insert_with(|| format!("{node}: {event:?}"));
             }
             NodeEvent::BatchCorrupt { file, .. }
                 if self.corrupted != Some(node)

@@ -150,10 +150,8 @@ async fn story(
             compared_bytes = check_final_state(world, &live, plan).await;
         }
         let set_back = nemesis.set_back.take();
-        if set_back.is_empty()
-            && let Err(what) = events::one_history()
-        {
-            world.violate("one-history", what);
+        if set_back.is_empty() {
+            audit::check_one_history(world);
         }
         if world.violation().is_none() {
             health::check_passes(world, plan, &live, &set_back).await;
