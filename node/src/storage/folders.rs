@@ -441,12 +441,12 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
         return Ok(());
     }
     let folder = data.join(name);
-    let Owner::Topic(_) = owner(&folder).await? else {
+    let Owner::Topic(_) = with_descriptors(|| owner(&folder)).await? else {
         return Ok(());
     };
     let aside = aside(data, name, STRAY);
     rename_directory(&folder, &aside).await?;
-    disk::sync_dir(data).await?;
+    with_descriptors(|| disk::sync_dir(data)).await?;
     tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "the metadata has no replica for this directory; quarantined it; see docs/troubleshooting.md#quarantined-copies");
     Ok(())
 }

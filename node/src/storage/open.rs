@@ -19,7 +19,7 @@ use super::assignment::Assignment;
 use super::backlog::{Backlog, Opening};
 use super::checkpoint::Checkpoints;
 use super::commit::Progress;
-use super::exhaustion::{RETRY_BACKOFF, lack};
+use super::exhaustion::{RETRY_BACKOFF, lack, with_descriptors};
 use super::folders::{
     Turn, Turns, claim, is_claimed, is_own_name, is_put_back, is_unused, mark_unrecovered,
     set_aside, set_stray_aside,
@@ -419,7 +419,8 @@ impl Opener {
             turn.come().await;
             checkpoints.written(&data.join(&folder)).await;
             // A start replays deletions that were carried out long ago. The directory is quarantined at its end.
-            if was_found && matches!(is_put_back(&data, &folder, topic_id).await, Ok(true)) {
+            let is_put_back = || is_put_back(&data, &folder, topic_id);
+            if was_found && matches!(with_descriptors(is_put_back).await, Ok(true)) {
                 return;
             }
             let removal = Removal {
@@ -439,7 +440,7 @@ async fn finish_writes(directory: &Path, log: Option<Arc<LogFiles>>, checkpoints
     if let Some(log) = log {
         log.wait_until_unused().await;
         // The journal is not replayed into a quarantined directory. After a failure there is nothing more to save.
-        let _ = super::exhaustion::with_descriptors(|| log.sync(Fsync::Pooled, || ())).await;
+        let _ = with_descriptors(|| log.sync(Fsync::Pooled, || ())).await;
     }
     checkpoints.written(directory).await;
 }

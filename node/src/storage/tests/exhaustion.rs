@@ -337,6 +337,22 @@ fn a_deleted_topics_folder_goes_once_there_are_descriptors() {
     }
 }
 
+#[test]
+fn a_directory_is_quarantined_once_there_are_descriptors() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.store().await;
+        ail(|disk| disk.no_descriptors = true);
+        owner.logs.quarantine(ID, FOLDER.to_owned());
+        clock::sleep(Duration::from_secs(5)).await;
+        heal();
+        clock::sleep(Duration::from_secs(5)).await;
+        let names = names(data).await;
+        let is_quarantined = names.iter().any(|name| name.ends_with("-stray"));
+        assert!(is_quarantined && !names.contains(FOLDER), "{names:?}");
+    });
+}
+
 /// Only what is lacking is waited for: the next topic of that name would never be opened.
 #[test]
 fn a_removal_that_the_device_refuses_is_given_up() {
