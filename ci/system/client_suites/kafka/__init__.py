@@ -44,7 +44,7 @@ def tools(address, tests):
 
 def streams(address, tests):
     """Some programs have topics with names of their own, and keep all cores busy: they run alone."""
-    fixed = [test for test in tests if test.name.startswith(("smoke", "broker-compat", "close-"))]
+    fixed = [test for test in tests if test.name.startswith(("smoke", "broker-compat", "close-", "relational"))]
     rest = [test for test in tests if test not in fixed]
     jobs = [dataclasses.replace(tools(address, [test])[0], alone=True) for test in fixed]
     return jobs + (tools(address, rest) if rest else [])
