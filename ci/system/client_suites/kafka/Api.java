@@ -112,6 +112,13 @@ public class Api {
             for (Future<RecordMetadata> f : fs) get(f);
             p.close();
         }
+        /** Reads the committed records once no transaction is open. A broker responds to a commit before it has written the markers. */
+        List<String> readDecided(String topic) throws Exception {
+            List<TopicPartition> tps = describe(topic).partitions().stream().map(i -> tp(topic, i.partition())).toList();
+            until("markers of all transactions", 15, () -> get(admin.describeProducers(tps).all()).values().stream()
+                    .flatMap(p -> p.activeProducers().stream()).allMatch(s -> s.currentTransactionStartOffset().isEmpty()));
+            return readAll(topic, true);
+        }
         List<String> readAll(String topic, boolean committed) throws Exception {
             KafkaConsumer<String, String> c = consumer("isolation.level", committed ? "read_committed" : "read_uncommitted");
             List<TopicPartition> tps = c.partitionsFor(topic).stream().map(i -> tp(topic, i.partition())).toList();

@@ -220,7 +220,7 @@ final class ConsumerApi extends Api {
                         for (TopicPartition q : c.assignment()) { OffsetAndMetadata o = at.get(q); c.seek(q, o == null ? 0 : o.offset()); }
                     } else p.commitTransaction();
                 }
-                List<String> got = new ArrayList<>(t.readAll(b, true)), want = new ArrayList<>(vs(0, 40));
+                List<String> got = new ArrayList<>(t.readDecided(b)), want = new ArrayList<>(vs(0, 40));
                 want.addAll(vs(0, 40)); Collections.sort(got); Collections.sort(want);
                 same(want, got, "copies");
             });
@@ -391,7 +391,7 @@ final class ConsumerApi extends Api {
             }
             List<String> want = new ArrayList<>();
             for (int k = 0; k < 5; k++) for (int j = 0; j < 6; j++) if ((j % 3 + k) % 3 != 0) want.add("p" + j % 3 + "-" + k);
-            same(want, t.readAll(a, true), "committed");
+            same(want, t.readDecided(a), "committed");
             same(30, t.readAll(a, false).size(), "all");
             KafkaConsumer<String, String> c = t.consumer("isolation.level", "read_committed", "max.partition.fetch.bytes", 100);
             c.assign(List.of(tp(a, 0)));

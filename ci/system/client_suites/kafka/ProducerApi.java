@@ -203,7 +203,7 @@ final class ProducerApi extends Api {
                 for (int i = 0; i < 30; i++) p.send(new ProducerRecord<>(i % 2 == 0 ? a : b, i % 2 == 0 ? i % 3 : i % 4 / 2, "k", k + "-" + i));
                 p.commitTransaction();
             }
-            same(60, t.readAll(a, true).size(), "a"); same(60, t.readAll(b, true).size(), "b");
+            same(60, t.readDecided(a).size(), "a"); same(60, t.readDecided(b).size(), "b");
             same(60, t.readAll(a, false).size(), "a uncommitted");
         });
         reg("producer-txn-abort", 30, t -> {
@@ -218,7 +218,7 @@ final class ProducerApi extends Api {
                 p.flush();
                 if (k % 3 == 0) p.abortTransaction(); else p.commitTransaction();
             }
-            same(want, t.readAll(a, true), "committed");
+            same(want, t.readDecided(a), "committed");
             same(every, t.readAll(a, false), "uncommitted");
             p.beginTransaction(); p.abortTransaction();
             p.beginTransaction(); p.commitTransaction();
@@ -234,7 +234,7 @@ final class ProducerApi extends Api {
                     throw new AssertionError("the fenced producer committed"); }
             catch (ProducerFencedException | InvalidProducerEpochException e) { /* which of the two depends on the request that meets the fence */ }
             q.commitTransaction();
-            same(List.of("good"), t.readAll(a, true), "committed");
+            same(List.of("good"), t.readDecided(a), "committed");
         });
         reg("producer-txn-timeout", 60, t -> {
             String a = t.topic(1);
@@ -261,7 +261,7 @@ final class ProducerApi extends Api {
             refused(KafkaException.class, () -> { p.commitTransaction(); return 0; }, "commit with a refused record");
             p.abortTransaction();
             p.beginTransaction(); p.send(new ProducerRecord<>(a, 0, "k", "after")); p.commitTransaction();
-            same(List.of("after"), t.readAll(a, true), "committed");
+            same(List.of("after"), t.readDecided(a), "committed");
         });
         reg("producer-txn-epoch-bump", 30, t -> {
             String a = t.topic(1), x = t.fresh("x");
@@ -274,7 +274,7 @@ final class ProducerApi extends Api {
                 if (i == 1) p.abortTransaction(); else p.commitTransaction();
             }
             check(epochs.get(0) < epochs.get(1) && epochs.get(1) < epochs.get(2), "epochs of three transactions %s do not rise", epochs);
-            same(List.of("v0", "v2"), t.readAll(a, true), "committed");
+            same(List.of("v0", "v2"), t.readDecided(a), "committed");
         });
         reg("producer-txn-reinit-aborts", 30, t -> {
             String a = t.topic(1), x = t.fresh("x");
@@ -287,7 +287,7 @@ final class ProducerApi extends Api {
                     () -> get(admin.describeProducers(List.of(tp(a, 0))).partitionResult(tp(a,
                     0))).activeProducers().stream().allMatch(s -> s.currentTransactionStartOffset().isEmpty()));
             q.beginTransaction(); q.send(new ProducerRecord<>(a, 0, "k", "next")); q.commitTransaction();
-            same(List.of("next"), t.readAll(a, true), "committed");
+            same(List.of("next"), t.readDecided(a), "committed");
         });
     }
     static String rnd(int n) {
