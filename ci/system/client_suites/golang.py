@@ -107,8 +107,9 @@ def read(text, _):
 
     def why(name, verdict):
         said = re.search(rf"^=== RUN +{re.escape(name)}$(.*?)^ *--- ", text, re.M | re.S)
-        fault = re.search(r"\.go:\d+: *(?:\n.*)*?Error: +.*|\.go:\d+: *\S.*", said[1]) if said else None
-        return (panic or fault or [verdict.lower()])[0]
+        # A test logs in the form in which it fails, so the last such line has the failure.
+        faults = re.findall(r"\.go:\d+: *(?:\n.*)*?Error: +.*|\.go:\d+: *\S.*", said[1]) if said else []
+        return (panic or faults[-1:] or [verdict.lower()])[0]
 
     verdicts = re.findall(r"^ *--- (\w+): (\S+) \(", text, re.M)
     return {name: "" if verdict == "PASS" else why(name, verdict) for verdict, name in verdicts}
