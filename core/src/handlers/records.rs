@@ -20,6 +20,10 @@ use crate::wire::live::{DeleteRecordsRequest, DeleteRecordsResponse};
 /// Stands for the high watermark.
 const ALL: Offset = -1;
 
+/// The least time that a leader without followers gets for its checkpoint. In Kafka the request's timeout is only for followers, so
+/// clients expect success even with a timeout of 0.
+const MIN_WAIT_ALONE: Duration = Duration::from_secs(5);
+
 pub(crate) fn delete_records(
     turn: &mut Turn<'_>,
     replicas: &mut Replicas,
@@ -58,7 +62,15 @@ pub(crate) fn delete_records(
     if marks.is_empty() {
         return turn.reply(asked.id, response);
     }
-    let wait = Duration::from_millis(request.timeout_ms.max(0) as u64);
+    let is_alone = marks.iter().all(|mark| {
+        let partition = replicas.table().partition(mark.log);
+        (turn.image.partition(partition.topic_id, partition.number))
+            .is_some_and(|placed| placed.isr.len() == 1)
+    });
+    let mut wait = Duration::from_millis(request.timeout_ms.max(0) as u64);
+    if is_alone {
+        wait = wait.max(MIN_WAIT_ALONE);
+    }
     let parked = Parked::Marked {
         marks,
         response,

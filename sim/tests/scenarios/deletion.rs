@@ -36,6 +36,11 @@ async fn delete(cluster: &Cluster) -> i16 {
 }
 
 pub(crate) async fn delete_from(cluster: &Cluster, topic: &'static str) -> i16 {
+    // Shorter than it takes to fence a controller whose disk is full.
+    delete_within(cluster, topic, 1_500).await
+}
+
+async fn delete_within(cluster: &Cluster, topic: &'static str, timeout_ms: i32) -> i16 {
     let request = DeleteRecordsRequest {
         topics: vec![DeleteRecordsTopic {
             name: topic.into(),
@@ -44,8 +49,7 @@ pub(crate) async fn delete_from(cluster: &Cluster, topic: &'static str) -> i16 {
                 offset: 2,
             }],
         }],
-        // Shorter than it takes to fence a controller whose disk is full.
-        timeout_ms: 1_500,
+        timeout_ms,
     };
     let response = client(cluster)
         .ask(Whom::Leader(topic, 0), "delete", &request, |_| (0, None))
@@ -70,6 +74,14 @@ fn a_power_loss_right_after_the_response_does_not_undo_it() {
             assert_eq!(cluster.records("t").await[0].offset, 2);
         });
     }
+}
+
+#[test]
+fn a_timeout_of_zero_is_enough_without_followers() {
+    simulation().nodes(1).run(async |cluster| {
+        fill(&cluster, &[]).await;
+        assert_eq!(delete_within(&cluster, "t", 0).await, 0);
+    });
 }
 
 /// In a tiered topic too, because the log start in its metadata is gone once tiering is turned off.
