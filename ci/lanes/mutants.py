@@ -72,6 +72,7 @@ def checks_of(row: dict[str, str]) -> list[str]:
     test, model, seeds = (row[kind] if catches(row[kind]) else "" for kind in KINDS)
     if not (test or model or seeds):
         return ["equivalent" if row["remark"].startswith("equivalent") else SURVIVED, "", ""]
+    seeds = seeds.removesuffix(DISASTER)
     named, bound, selected = TEST.match(test), MODEL.match(model), WORKLOAD.search(seeds) or FEATURES.search(seeds)
     return [f"`{named[2]}`" if named else test, f"`{bound[1]}`" if bound else "", f"`{selected[1]}`" if selected else seeds and "full"]
 
