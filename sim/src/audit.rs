@@ -130,6 +130,7 @@ impl Audit {
     fn on_step(&mut self, me: BrokerId, step: Step<'_>) -> Checked {
         match step {
             Step::Event(node, event) => {
+                crate::events::observe_loading(node);
                 self.commits.on_event(me, node, event);
                 if self.world.features.has(Feature::Acls) {
                     self.rights.on_event(me, node, event);

@@ -36,6 +36,8 @@ struct Observed {
     elections: BTreeMap<String, BTreeMap<Epoch, (NodeId, Duration)>>,
     expired_leases: BTreeMap<String, Duration>,
     loads: BTreeMap<String, Duration>,
+    /// When each node last handled an event while one of its group coordinators was loading.
+    loading: BTreeMap<NodeId, Duration>,
     /// Describes two nodes that acted as leader in one epoch.
     two_leaders: Option<String>,
     /// Describes an event that reports lost data.
@@ -277,6 +279,19 @@ pub(crate) fn last_interruption(partition: &str) -> Option<Duration> {
 /// Returns when a coordinator last began to load the partition. That also happens without an election, when a log resumes.
 pub(crate) fn last_load(partition: &str) -> Option<Duration> {
     OBSERVED.with_borrow(|observed| observed.loads.get(partition).copied())
+}
+
+/// Notes that the calling node is about to handle an event.
+pub(crate) fn observe_loading(node: &highwater_core::Node) {
+    if node.coordinators().any(|it| !it.has_read()) {
+        let machine = madsim::plugin::node();
+        OBSERVED.with_borrow_mut(|observed| observed.loading.insert(machine, clock::mono()));
+    }
+}
+
+/// Returns true if a group coordinator of the node can have been loading when it got a request that was sent at `time`.
+pub(crate) fn was_loading_since(node: NodeId, time: Duration) -> bool {
+    OBSERVED.with_borrow(|observed| observed.loading.get(&node).is_some_and(|at| *at >= time))
 }
 
 /// Returns true if a transaction coordinator has begun to load since `time`.

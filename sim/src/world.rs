@@ -305,6 +305,11 @@ impl World {
         self.is_latest_leader(address, &format!("{OFFSETS}-{number}"))
     }
 
+    /// As [`events::was_loading_since`], for the node at `address`.
+    pub(crate) fn was_loading_since(&self, address: &str, time: Duration) -> bool {
+        (self.state().machines.get(address)).is_some_and(|it| events::was_loading_since(*it, time))
+    }
+
     /// Returns true if the node at `address` has been the group's latest coordinator since `time`.
     pub(crate) fn has_coordinated_since(&self, address: &str, group: &str, time: Duration) -> bool {
         let partition = format!("{OFFSETS}-{}", partition_of(group, self.offsets_partitions));

@@ -81,8 +81,9 @@ pub struct Coordinator<M = Groups> {
 }
 
 impl<M> Coordinator<M> {
-    /// True if it knows all that its log says.
-    pub(crate) fn has_read(&self) -> bool {
+    /// Returns true once it has loaded its log. Unstable.
+    #[doc(hidden)]
+    pub fn has_read(&self) -> bool {
         self.loading.is_none()
     }
 }

@@ -70,10 +70,11 @@ impl Holder {
 
     /// The request that the member sent at `sent` has succeeded, and the member has nothing to revoke.
     pub(crate) fn renew(&self, client: &Client, me: &Membership, sent: Duration) {
-        // A deposed coordinator still answers, while its successor's timeouts run.
-        if client
-            .world
-            .is_latest_coordinator(&client.coordinator(), &me.group)
+        // A deposed coordinator still answers, while its successor's timeouts run. One that is loading confirms every heartbeat, as
+        // Kafka's does, even that of a member which has been removed.
+        let (world, coordinator) = (&client.world, client.coordinator());
+        if world.is_latest_coordinator(&coordinator, &me.group)
+            && !world.was_loading_since(&coordinator, sent)
         {
             let timeout = Duration::from_millis(me.session_ms.min(me.rebalance_ms) as u64);
             self.update(|it| {
