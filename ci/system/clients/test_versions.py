@@ -64,8 +64,9 @@ def codes(value):
 class Session:
     """Calls one broker, and keeps its responses by label."""
 
-    def __init__(self, sender, port, versions):
-        self.sender, self.port, self.versions, self.responses = sender, port, versions, {}
+    def __init__(self, sender, broker, versions):
+        self.sender, self.port, self.versions, self.responses = sender, broker.port, versions, {}
+        self.broker = "Kafka" if isinstance(broker, Broker) else "Highwater"
 
     def send(self, api, version, body):
         self.sender.stdin.write(json.dumps({"port": self.port, "key": KEYS[api], "version": version, "body": body}) + "\n")
@@ -74,8 +75,17 @@ class Session:
 
     def __call__(self, label, until=lambda response: not {6, 14, 15, 16, 51} & set(codes(response)), only=None, **body):
         """Sends a request again while the response has a retriable error. `only` selects the part to compare."""
-        api = label.split()[0]
-        (response,) = eventually(label, lambda: until(found := self.send(api, self.versions[api], body)) and [found])
+        api, seen = label.split()[0], []
+
+        def is_done():
+            seen.append(self.send(api, self.versions[api], body))
+            return until(seen[-1])
+
+        try:
+            eventually(label, is_done)
+        except AssertionError as error:
+            raise AssertionError(f"{error} from {self.broker}, which responded first {seen[0]} and last {seen[-1]}") from None
+        response = seen[-1]
         self.responses[label] = masked(only(response) if only else response)
         return response
 
@@ -371,13 +381,14 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
         "transaction_state_log_num_partitions": 1,
         "offsets_topic_num_partitions": 1,
     }
-    node, kafka = nodes(**settings), Broker(VERSION, tmp_path / "kafka", **settings)
-    served = {api["apiKey"]: api[end] for api in Session(sender, node.port, {}).send("ApiVersions", 0, {})["apiKeys"]}
+    # The records have old timestamps, so Kafka's first retention check would delete them.
+    node, kafka = nodes(**settings), Broker(VERSION, tmp_path / "kafka", log_initial_task_delay_ms=3_600_000, **settings)
+    served = {api["apiKey"]: api[end] for api in Session(sender, node, {}).send("ApiVersions", 0, {})["apiKeys"]}
     assert set(served) == {*KEYS.values(), *OWN_KEYS.values()}
     # Both brokers announce Produce from version 0 for the sake of librdkafka, and serve it from version 3.
     versions = {api: served[key] for api, key in KEYS.items()} | {"Produce": max(served[0], 3)}
     try:
-        sessions = [Session(sender, broker.port, versions) for broker in (node, kafka.start())]
+        sessions = [Session(sender, broker, versions) for broker in (node, kafka.start())]
         for call in sessions:
             named = topics_and_records(call, "t")
             groups(call, "t", named)
