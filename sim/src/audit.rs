@@ -22,6 +22,7 @@ use madsim::task::NodeId;
 
 pub(crate) use rights::Right;
 
+use crate::events::{self, Kind};
 use crate::library::cluster::Machine;
 use crate::plan::Feature;
 use crate::world::World;
@@ -88,6 +89,10 @@ pub(crate) fn steps() -> u64 {
 
 /// Checks `one-history`, at the end of a seed in which no node has lost fsynced bytes.
 pub(crate) fn check_one_history(world: &World) {
+    // A directory that is put back is quarantined where another would be truncated.
+    if events::counts().0[Kind::VolumeMountedAgain as usize] > 0 {
+        return;
+    }
     if let Some(what) = AUDIT.with_borrow_mut(|audit| audit.as_mut()?.first_quarantine.take()) {
         world.violate("one-history", what);
     }
@@ -97,7 +102,7 @@ pub(crate) fn check_one_history(world: &World) {
 pub(crate) fn on_turn(node: &Node) {
     check(madsim::plugin::node(), |audit, me| {
         if audit.world.features.has(Feature::ShareGroups) {
-            crate::events::observe_leases(node);
+            events::observe_leases(node);
         }
         duties::on_turn(me, node)?;
         audit.objects.on_turn(node)?;
@@ -130,7 +135,7 @@ impl Audit {
     fn on_step(&mut self, me: BrokerId, step: Step<'_>) -> Checked {
         match step {
             Step::Event(node, event) => {
-                crate::events::observe_loading(node);
+                events::observe_loading(node);
                 self.commits.on_event(me, node, event);
                 if self.world.features.has(Feature::Acls) {
                     self.rights.on_event(me, node, event);

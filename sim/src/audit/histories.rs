@@ -1,4 +1,5 @@
-//! `one-history`: no replica quarantines its log as that of another history, unless a disaster or lost fsynced bytes can have caused one.
+//! `one-history`: no replica quarantines its log as that of another history, unless a disaster, lost fsynced bytes or a run
+//! without its volume can have caused one.
 //!
 //! Such a quarantine loses nothing, so no other check sees it. But the replica copies its whole log again, and keeps the former for good.
 
