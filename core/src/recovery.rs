@@ -82,6 +82,7 @@ impl Recovered {
         self.start = self.start.max(start.min(self.segments.end()));
         self.compacted = self.compacted.max(self.start);
         self.segments.begin_at(self.start);
+        self.segments.set_inferred_start(0);
         let oldest = self
             .segments
             .iter()
@@ -206,6 +207,8 @@ pub struct Recovery {
     done: Vec<Segment>,
     current: Segment,
     last_batch: Option<LastBatch>,
+    /// [`Segments::inferred_start`].
+    inferred_start: Offset,
     outcome: Option<Result<u64, Fault>>,
 }
 
@@ -281,6 +284,7 @@ impl Recovery {
             done: Vec::new(),
             current: Segment::new(base),
             last_batch: None,
+            inferred_start: if had_checkpoint { 0 } else { base },
             outcome: None,
         };
         if let Some(checkpoint) = checkpoint {
@@ -377,6 +381,8 @@ impl Recovery {
             Some(Ok(cut_bytes)) => {
                 // Without spare capacity, because most logs never get another segment.
                 let segments = [&self.done[..], core::slice::from_ref(&self.current)].concat();
+                let mut segments = Segments::from_parts(segments).ending_with(self.last_batch);
+                segments.set_inferred_start(self.inferred_start);
                 let compacted = self.compacted.min(self.current.end);
                 mutant!(C04CompactedBeyondCut => compacted = self.compacted);
                 Step::Done(Recovered {
@@ -385,7 +391,7 @@ impl Recovery {
                     epochs: self.epochs.clone(),
                     producers: self.producers.clone(),
                     transactions: self.transactions.clone(),
-                    segments: Segments::from_parts(segments).ending_with(self.last_batch),
+                    segments,
                     cut_bytes,
                     committed: self.committed,
                     compacted,

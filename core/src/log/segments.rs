@@ -44,7 +44,14 @@ pub struct Placement {
 
 /// All segments of a log, oldest first; the last is the active one.
 #[derive(Clone, Debug)]
-pub struct Segments(Vec<Segment>, Option<LastBatch>);
+pub struct Segments(Vec<Segment>, Edges);
+
+/// What is known of a log's two ends, for the comparison with its leader.
+#[derive(Clone, Copy, Debug, Default)]
+struct Edges {
+    last_batch: Option<LastBatch>,
+    inferred_start: Offset,
+}
 
 /// The identity of a log's last batch, apart from its leader epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -69,7 +76,7 @@ impl LastBatch {
     }
 }
 
-/// Ignores the last batch, which recovery does not read if a checkpoint covers it.
+/// Ignores the edges, which depend on whether recovery had a checkpoint.
 impl PartialEq for Segments {
     fn eq(&self, other: &Self) -> bool {
         self.0 == other.0
@@ -87,7 +94,7 @@ impl core::hash::Hash for Segments {
 impl Segments {
     /// A log with one empty segment at `base`.
     pub fn starting_at(base: Offset) -> Self {
-        Self(alloc::vec![Segment::new(base)], None)
+        Self(alloc::vec![Segment::new(base)], Edges::default())
     }
 
     /// A table of existing segments.
@@ -96,21 +103,31 @@ impl Segments {
     /// If there is none.
     pub fn from_parts(parts: Vec<Segment>) -> Self {
         assert!(!parts.is_empty(), "a log has at least one segment");
-        Self(parts, None)
+        Self(parts, Edges::default())
     }
 
     /// Records the last batch that recovery has read.
-    pub(crate) fn ending_with(self, last: Option<LastBatch>) -> Self {
-        Self(self.0, last)
+    pub(crate) fn ending_with(mut self, last: Option<LastBatch>) -> Self {
+        self.1.last_batch = last;
+        self
     }
 
     /// Returns the last batch, unless the log was empty or covered by its checkpoint when it was opened, and has not grown since.
     pub(crate) fn last_batch(&self) -> Option<LastBatch> {
-        self.1
+        self.1.last_batch
     }
 
     pub(crate) fn set_last_batch(&mut self, last: LastBatch) {
-        self.1 = Some(last);
+        self.1.last_batch = Some(last);
+    }
+
+    /// Returns the start offset that recovery has taken from the first file's name, because nothing recorded one. Otherwise returns 0.
+    pub(crate) fn inferred_start(&self) -> Offset {
+        self.1.inferred_start
+    }
+
+    pub(crate) fn set_inferred_start(&mut self, start: Offset) {
+        self.1.inferred_start = start;
     }
 
     /// Oldest first.
@@ -169,7 +186,7 @@ impl Segments {
         if rolled {
             self.seal();
         }
-        self.1 = Some(LastBatch::of(header));
+        self.1.last_batch = Some(LastBatch::of(header));
         let active = self.0.last_mut().expect("a log has at least one segment");
         let position = active.push(header);
         Placement {

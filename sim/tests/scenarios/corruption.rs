@@ -192,3 +192,23 @@ fn two_corrupt_lengths_in_one_segment_do_not_block_uploads() {
         }
     });
 }
+
+#[test]
+fn a_replica_without_a_checkpoint_copies_a_lost_first_segment() {
+    simulation()
+        .configure(|settings| settings.config.segment_bytes = 250)
+        .run(async |cluster| {
+            for _ in 0..4 {
+                cluster.produce("t", "key", "value").await;
+            }
+            let node = cluster.leader("t", 0).await % 3 + 1;
+            cluster.crash(node);
+            sleep(SECOND).await;
+            let lose = |path| fault::lose(cluster.machine(node), Path::new(path));
+            // The log may not have one yet.
+            _ = lose("/data/t-0/highwater.checkpoint");
+            lose(SEGMENT).unwrap();
+            cluster.restart(node);
+            await_repair(&cluster, node).await;
+        });
+}

@@ -42,6 +42,7 @@ pub(in crate::replica) fn reconcile(
     part: &FetchedPartition,
 ) -> Result<NextStep, Fault> {
     partition.check_cleanup(turn, part)?;
+    partition.check_start(turn, part)?;
     if let Some(next) = check_epochs(turn, partition, part)? {
         return Ok(next);
     }

@@ -57,6 +57,35 @@ impl Partition {
         }
     }
 
+    /// Checks that a log which was opened without a checkpoint has not lost its first segments.
+    ///
+    /// 1. Broker 1 has offsets 0 to 9 in two segments, and crashes before the log's first checkpoint.
+    /// 2. The first segment's file is lost, so the log seems to start at offset 5.
+    /// 3. Broker 1 would join the ISR, and as leader have its followers delete offsets 0 to 4.
+    pub(in crate::replica) fn check_start(
+        &self,
+        turn: &Turn<'_>,
+        part: &FetchedPartition,
+    ) -> Result<(), Fault> {
+        let start = self.log().map_or(0, |log| log.segments.inferred_start());
+        let uploaded = || {
+            let remote = turn.image.remote_log(self.topic_id, self.number);
+            remote.map_or(0, |remote| remote.end())
+        };
+        // After an unclean election the log may be intact, and of another history. The other checks keep such a log for good.
+        let lacks_records = (0..start).contains(&part.log_start)
+            && part.error_code == ErrorCode::None.code()
+            && uploaded() < start
+            && self.unclean_epoch(turn) == 0;
+        match lacks_records {
+            true => Err(Fault::Damaged {
+                segment: part.log_start,
+                position: 0,
+            }),
+            false => Ok(()),
+        }
+    }
+
     /// Checks a log that has no offset in common with the leader's, so that leader epochs cannot show a divergence.
     pub(in crate::replica) fn check_comparable(
         &mut self,
