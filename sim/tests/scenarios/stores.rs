@@ -50,6 +50,21 @@ fn an_object_that_vanishes_is_uploaded_again_from_the_local_copy() {
 }
 
 #[test]
+fn the_repair_of_many_lost_objects_does_not_slow_down() {
+    let simulation = simulation().set("remote.log.manager.task.interval.ms", "30000");
+    simulation.nodes(1).run(async |cluster| {
+        create(&cluster, &[]).await;
+        store::set_expiring_suffix(Some(".segment"));
+        produce(&cluster, 21).await;
+        sleep(60 * SECOND).await;
+        store::set_expiring_suffix(None);
+        // The first replacement may be lost too, and takes up to two intervals.
+        sleep(90 * SECOND).await;
+        assert_eq!(local_start(&cluster).await, 20);
+    });
+}
+
+#[test]
 fn a_lost_object_is_replaced_although_compaction_has_emptied_its_end() {
     simulation().nodes(1).run(async |cluster| {
         let configs = [

@@ -211,7 +211,11 @@ impl Tiering {
                 tier.missing.remove(&read);
                 // The replacement may cover only the start of the lost object.
                 let is_listed = |id| remote.segments().iter().any(|one| one.upload == id);
-                tier.unreadable.take_if(|id| *id == read || !is_listed(*id));
+                let replaced = tier.unreadable.take_if(|id| *id == read || !is_listed(*id));
+                // The store keeps objects again, so the repair of the next lost one need not wait long.
+                if replaced.is_some() {
+                    self.backoff_ms = 0;
+                }
                 tier.verification = Verification::AwaitsCheck;
                 let start = segment.end.min(upto).min(tier.local_start);
                 table.files(id).delete_below(turn, start);
