@@ -195,7 +195,7 @@ fn a_follower_and_what_becomes_of_it() {
     diary.page("its disk is full", |alone| {
         alone.lack = Some(Lack::Room);
         says(alone, |part| {
-            (part.batches, part.high_watermark) = (vec![placed(4)], 4);
+            (part.batches, part.high_watermark, part.log_start) = (vec![placed(4)], 4, 2);
         });
     });
     diary.page("there is room again", |alone| {

@@ -77,7 +77,8 @@ impl Partition {
             && part.error_code == ErrorCode::None.code()
             && uploaded() < start
             && self.unclean_epoch(turn) == 0;
-        match lacks_records {
+        // A driver of release 0.3.0 need not pass a checkpoint to recovery.
+        match lacks_records && turn.can_quarantine() {
             true => Err(Fault::Damaged {
                 segment: part.log_start,
                 position: 0,
