@@ -31,6 +31,17 @@ pub(crate) fn randomness() {
     assert_eq!(some, u64::MAX, "every bit is drawn");
 }
 
+/// Waits for a condition, however late a busy machine runs the tasks.
+async fn until(what: &str, holds: impl Fn() -> bool) {
+    for _ in 0..10_000 {
+        if holds() {
+            return;
+        }
+        clock::sleep(Duration::from_millis(1)).await;
+    }
+    panic!("not within 10 s: {what}");
+}
+
 /// Tasks run without being awaited, outlive their handle, and stop when aborted.
 pub(crate) async fn tasks() {
     let count = Arc::new(AtomicU64::new(0));
@@ -46,15 +57,12 @@ pub(crate) async fn tasks() {
         clock::sleep(Duration::from_millis(5)).await;
         counter.fetch_add(1 << 40, Ordering::Relaxed);
     }));
-    clock::sleep(Duration::from_millis(20)).await;
-    let seen = count.load(Ordering::Relaxed);
-    assert!(seen > 1 << 40, "both ran: {seen:#x}");
+    until("both ran", || count.load(Ordering::Relaxed) > 1 << 40).await;
     forever.abort();
-    clock::sleep(Duration::from_millis(5)).await;
-    let stopped = count.load(Ordering::Relaxed);
-    clock::sleep(Duration::from_millis(20)).await;
-    assert_eq!(count.load(Ordering::Relaxed), stopped);
-    assert_eq!(Arc::strong_count(&count), 1, "both futures are dropped");
+    until("both futures are dropped", || {
+        Arc::strong_count(&count) == 1
+    })
+    .await;
 }
 
 /// Pinned tasks hold what cannot change threads, do I/O of their own, and stop when aborted.
@@ -76,10 +84,10 @@ pub(crate) async fn pinned() {
             counter.fetch_add(1 << 40, Ordering::Relaxed);
         },
     ));
-    clock::sleep(Duration::from_millis(100)).await;
-    let seen = count.load(Ordering::Relaxed);
-    assert!(seen > 1 << 40, "both ran: {seen:#x}");
+    until("both ran", || count.load(Ordering::Relaxed) > 1 << 40).await;
     forever.abort();
-    clock::sleep(Duration::from_millis(50)).await;
-    assert_eq!(Arc::strong_count(&count), 1, "both futures are dropped");
+    until("both futures are dropped", || {
+        Arc::strong_count(&count) == 1
+    })
+    .await;
 }
