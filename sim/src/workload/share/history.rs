@@ -195,12 +195,16 @@ impl History {
     pub(super) fn refused(
         &self,
         client: &Client,
+        address: &str,
         plan: &SharePlan,
         delivery: &Delivery,
         sent: Duration,
     ) {
         let partition = format!("{}-{}", client.topic.name, delivery.partition);
-        if self.could_rely_on_lock(delivery, events::last_interruption(&partition)) {
+        // A deposed leader still delivers, until its successor's load ends its locks.
+        if client.world.is_latest_leader(address, &partition)
+            && self.could_rely_on_lock(delivery, events::last_interruption(&partition))
+        {
             let expiry = delivery.requested + Duration::from_millis(plan.lock_ms.into());
             self.check_one_holder(&client.world, delivery, sent.min(expiry));
         }

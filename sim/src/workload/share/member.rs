@@ -221,7 +221,7 @@ impl Member<'_> {
             .flat_map(|topic| topic.partitions)
         {
             let partition = row.partition_index;
-            self.on_acknowledged(&acks, partition, row.acknowledge_error_code, sent);
+            self.on_acknowledged(address, &acks, partition, row.acknowledge_error_code, sent);
             has_errors |= row.error_code != 0;
             session.add_acks(partition, self.receive(row, sent));
         }
@@ -299,7 +299,7 @@ impl Member<'_> {
             .iter()
             .flat_map(|topic| &topic.partitions)
         {
-            self.on_acknowledged(&acks, row.partition_index, row.error_code, sent);
+            self.on_acknowledged(address, &acks, row.partition_index, row.error_code, sent);
         }
         self.check_stored(sent).await;
         Some(())
@@ -324,7 +324,14 @@ impl Member<'_> {
         clock::mono()
     }
 
-    fn on_acknowledged(&mut self, acks: &Acks, partition: i32, code: i16, sent: Duration) {
+    fn on_acknowledged(
+        &mut self,
+        address: &str,
+        acks: &Acks,
+        partition: i32,
+        code: i16,
+        sent: Duration,
+    ) {
         let (Shared { plan, history, .. }, world) = (self.shared, &self.client.world);
         for Ack {
             offset,
@@ -345,7 +352,7 @@ impl Member<'_> {
                     }
                 }
                 (Some(delivery), Some(ErrorCode::InvalidRecordState)) => {
-                    history.refused(&self.client, plan, delivery, sent);
+                    history.refused(&self.client, address, plan, delivery, sent);
                 }
                 _ => {}
             }
