@@ -1,6 +1,7 @@
 """An identity provider that fails or rotates its key, and whom HTTPS trusts. `ci/lane security oauth` runs a real provider."""
 
 import subprocess
+import tempfile
 import types
 
 import pytest
@@ -29,8 +30,10 @@ def setup(binary, tmp_path):
             "sasl.oauthbearer.header.urlencode": "true", "bootstrap.servers": node.address}
 
         def command(words, changes=()):
-            (tmp_path / "client").write_text("".join(f"{key}={value}\n" for key, value in (client | dict(changes)).items()))
-            return [binary, *words.split(), "--command-config", tmp_path / "client"]
+            # Each command has its own file, because an earlier one may be about to read it.
+            with tempfile.NamedTemporaryFile("w", dir=tmp_path, delete=False) as file:
+                file.writelines(f"{key}={value}\n" for key, value in (client | dict(changes)).items())
+            return [binary, *words.split(), "--command-config", file.name]
 
         def run(words, changes=()):
             return subprocess.run(command(words, changes), input="record\n", capture_output=True, text=True, timeout=60)
