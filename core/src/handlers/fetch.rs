@@ -108,7 +108,9 @@ pub(crate) fn fetch(
         }
         fetch_once(&mut request);
         if let Err(code) = turn.enter_fetch_session(asked, &mut request) {
-            return turn.reply_fetch(id, FetchReply::nothing(code));
+            let mut reply = FetchReply::nothing(ErrorCode::None);
+            reply.response.error_code = code;
+            return turn.reply_fetch(id, reply);
         }
         // The response cannot have more than its partitions' limits allow.
         let rows = request.topics.iter().flat_map(|topic| &topic.partitions);

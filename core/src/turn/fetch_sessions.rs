@@ -35,6 +35,12 @@ const INITIAL: i32 = 0;
 /// The epoch of a request that wants none, or closes the one that it names.
 const FINAL: i32 = -1;
 
+/// The first version of Fetch that has topic IDs instead of names.
+const FIRST_WITH_IDS: i16 = 13;
+
+/// FETCH_SESSION_TOPIC_ID_ERROR. [`ErrorCode`] is exhaustive, so it cannot gain a variant.
+const TOPIC_ID_ERROR: i16 = 106;
+
 /// The sessions of all connections.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct FetchSessions {
@@ -71,12 +77,12 @@ impl Turn<'_> {
     /// Applies a client's request to its session, if it has or opens one.
     ///
     /// # Errors
-    /// If there is no such session, or another request of it was expected.
+    /// The error code, if there is no such session, or another request of it was expected.
     pub(crate) fn enter_fetch_session(
         &mut self,
         asked: &Asked,
         request: &mut FetchRequest,
-    ) -> Result<(), ErrorCode> {
+    ) -> Result<(), i16> {
         if (request.session_id, request.session_epoch) == (0, FINAL) {
             return Ok(());
         }
@@ -88,7 +94,15 @@ impl Turn<'_> {
             session.mark_all(&mut all.idle, self.park);
             session.current = None;
         }
-        all.on_request(conn, request)?;
+        // The session's partitions have names or IDs, and the other kind of request could neither find nor report them.
+        // Kafka's Java consumer changes to names while one of its topics is deleted, and then back.
+        if let Some(session) = all.sessions.get(&conn)
+            && (session.id, session.next) == (request.session_id, request.session_epoch)
+            && (session.view.version >= FIRST_WITH_IDS) != (asked.version >= FIRST_WITH_IDS)
+        {
+            return Err(TOPIC_ID_ERROR);
+        }
+        all.on_request(conn, request).map_err(ErrorCode::code)?;
         if let Some(session) = all.sessions.get_mut(&conn) {
             let view = SessionView {
                 client: Client {

@@ -188,6 +188,25 @@ fn a_session_that_is_not_there_is_an_error() {
 }
 
 #[test]
+fn a_session_cannot_change_between_topic_names_and_ids() {
+    const FETCH_SESSION_TOPIC_ID_ERROR: i16 = 106;
+    for (opened_in, same_kind, other_kind) in [(12, 11, 13), (13, 17, 12)] {
+        let (mut alone, _) = opened();
+        let mut full = request(0, 0, &[(0, 0)]);
+        if opened_in == 13 {
+            let topic = &mut full.topics[0];
+            topic.topic_id = alone.node.image().topics[&std::mem::take(&mut topic.topic)].id;
+        }
+        let id = ask_in(&mut alone, opened_in, full).response.session_id;
+        produce(&mut alone, 0);
+        let rejected = ask_in(&mut alone, other_kind, request(id, 1, &[]));
+        assert_eq!(rejected.response.error_code, FETCH_SESSION_TOPIC_ID_ERROR);
+        let served = ask_in(&mut alone, same_kind, request(id, 1, &[]));
+        assert_eq!(named(&served), (vec![0], 1));
+    }
+}
+
+#[test]
 fn a_session_ends_with_its_connection() {
     let (mut alone, id) = opened();
     let before = alone.node.clone();

@@ -101,9 +101,24 @@ impl Shape for ProduceRequest {
     }
 }
 
+/// Continues a session with topic IDs if it has names, or the reverse, as Kafka's Java consumer does when one of its topics is deleted.
+/// A broker that accepted this could serve none of the session's partitions.
+fn change_topic_naming(request: &mut FetchRequest, version: &mut i16) -> Restore<FetchRequest> {
+    *version = FETCH_IDS - i16::from(*version >= FETCH_IDS);
+    request.topics.clear();
+    request.forgotten_topics_data.clear();
+    Box::new(|response| match response.error_code {
+        0 => Err("a session has changed between topic names and IDs".to_owned()),
+        _ => Ok(()),
+    })
+}
+
 impl Shape for FetchRequest {
     fn vary(&mut self, mut to: Destination<'_>) -> Restore<Self> {
         let (has_session, is_incremental) = (self.session_epoch >= 0, self.session_epoch > 0);
+        if is_incremental && draw::percent(3) {
+            return change_topic_naming(self, to.version);
+        }
         let has_switched = !has_session && to.switch_to_ids(&mut self.topics, FETCH_IDS);
         let mut others = to.draw_others(*to.version >= FETCH_IDS);
         if has_session {
