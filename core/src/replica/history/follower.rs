@@ -37,7 +37,7 @@ impl Partition {
         let Some(log) = self.log().filter(|_| is_due) else {
             return Ok(());
         };
-        let uploaded = (image.remote_log(key.0, key.1)).map_or(0, |remote| remote.end());
+        let uploaded = self.uploaded_end(turn);
         let was_compacted = self.was_compacted() || image.elected_end(key).was_compacted;
         let has_other_start = log.start().max(uploaded) != part.log_start.max(uploaded);
         // A follower that was down has only missed the leader's retention.
@@ -68,14 +68,10 @@ impl Partition {
         part: &FetchedPartition,
     ) -> Result<(), Fault> {
         let start = self.log().map_or(0, |log| log.segments.inferred_start());
-        let uploaded = || {
-            let remote = turn.image.remote_log(self.topic_id, self.number);
-            remote.map_or(0, |remote| remote.end())
-        };
         // After an unclean election the log may be intact, and of another history. The other checks keep such a log for good.
         let lacks_records = (0..start).contains(&part.log_start)
             && part.error_code == ErrorCode::None.code()
-            && uploaded() < start
+            && self.uploaded_end(turn) < start
             && self.unclean_epoch(turn) == 0;
         // A driver of release 0.3.0 need not pass a checkpoint to recovery.
         match lacks_records && turn.can_quarantine() {
@@ -85,6 +81,11 @@ impl Partition {
             }),
             false => Ok(()),
         }
+    }
+
+    fn uploaded_end(&self, turn: &Turn<'_>) -> Offset {
+        let remote = turn.image.remote_log(self.topic_id, self.number);
+        remote.map_or(0, |remote| remote.end())
     }
 
     /// Checks a log that has no offset in common with the leader's, so that leader epochs cannot show a divergence.
