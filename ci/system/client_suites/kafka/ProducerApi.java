@@ -283,9 +283,7 @@ final class ProducerApi extends Api {
             get(p.send(new ProducerRecord<>(a, 0, "k", "left")));
             KafkaProducer<String, String> q = t.producer("transactional.id", x);
             q.initTransactions();
-            until("open transaction aborted", 15,
-                    () -> get(admin.describeProducers(List.of(tp(a, 0))).partitionResult(tp(a,
-                    0))).activeProducers().stream().allMatch(s -> s.currentTransactionStartOffset().isEmpty()));
+            same(List.of(), t.readDecided(a), "committed after the abort");
             q.beginTransaction(); q.send(new ProducerRecord<>(a, 0, "k", "next")); q.commitTransaction();
             same(List.of("next"), t.readDecided(a), "committed");
         });
