@@ -351,7 +351,11 @@ impl Contents {
     }
 
     /// Checks that a read_committed scan to the log's end misses no later row, and gives each key its last committed value.
-    pub(crate) fn check_final(&self, partition: i32, scan: &Scan) -> Result<(), Violation> {
+    pub(crate) fn check_final(&mut self, partition: i32, scan: &Scan) -> Result<(), Violation> {
+        // A broker can append a request without acknowledgement after the last reader has ended.
+        for &(offset, row) in &scan.rows {
+            self.place(partition, offset, row)?;
+        }
         if let Some((offset, sent, _)) =
             self.placed(partition, scan.offsets.end..Offset::MAX).next()
         {

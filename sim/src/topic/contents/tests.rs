@@ -67,6 +67,20 @@ fn a_read_has_every_committed_row_that_compaction_must_keep() {
 }
 
 #[test]
+fn a_final_read_may_be_the_first_to_show_the_last_row_of_a_key() {
+    let mut contents = Contents::new(Features::of(&[]), 1);
+    let rows = vec![(0, row(1)), (1, row(3))];
+    contents.on_send(0, &[row(1), row(3)], None);
+    contents.on_ack(0, 0, &[row(1).id]).unwrap();
+    let scan = Scan {
+        offsets: 0..2,
+        rows,
+        is_read_committed: true,
+    };
+    assert!(contents.check_final(0, &scan).is_ok());
+}
+
+#[test]
 fn a_row_has_one_offset_and_the_contents_that_were_sent() {
     for (offset, row, expected) in [
         (6, row(0), "duplicate"),
