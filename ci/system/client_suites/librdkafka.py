@@ -18,14 +18,18 @@ TESTS = HOME / "tests"
 NEEDED = {"gcc": "gcc", "g++": "g++", "make": "make", "npm": "npm", "/usr/include/rapidjson": "rapidjson-dev",
           "/usr/include/openssl": "libssl-dev", "/usr/include/zlib.h": "zlib1g-dev", "/usr/include/zstd.h": "libzstd-dev"}
 
-PATCHES = {
+# The file, the old text and the new text.
+PATCHES = [
     # TESTS is a test's whole name, not a part of it.
-    "!strstr(tests_to_run, testnum)": "strcmp(tests_to_run, test->name)",
+    ("test.c", "!strstr(tests_to_run, testnum)", "strcmp(tests_to_run, test->name)"),
     # There is one broker, for all replicas that a test asks for.
-    "rd_kafka_NewTopic_new(topicname, partition_cnt, replication_factor,": "rd_kafka_NewTopic_new(topicname, partition_cnt, 1,",
+    ("test.c", "rd_kafka_NewTopic_new(topicname, partition_cnt, replication_factor,", "rd_kafka_NewTopic_new(topicname, partition_cnt, 1,"),
     # The wait for a topic's metadata follows the timeout multiplier, as all other waits do.
-    "abs_timeout = test_clock() + ((int64_t)tmout * 1000);": "abs_timeout = test_clock() + ((int64_t)tmout_multip(tmout) * 1000);",
-}
+    ("test.c", "abs_timeout = test_clock() + ((int64_t)tmout * 1000);",
+     "abs_timeout = test_clock() + ((int64_t)tmout_multip(tmout) * 1000);"),
+    # The test means to wait a second longer than a session of 5 s, but its helper sets the session timeout to 6 s.
+    ("0081-admin.c", "static group membership */\n        rd_sleep(6);", "static group membership */\n        rd_sleep(7);"),
+]
 ALONE = {"0038_performance", "0045_subscribe_many_updates", "0125_immediate_flush"}
 
 
@@ -34,7 +38,7 @@ def build():
     for needed, package in NEEDED.items():
         apt(needed, package)
     with locked("librdkafka.lock"):
-        if (HOME / "ready").exists():
+        if (HOME / "ready").exists() and (HOME / "ready").read_text() == repr(PATCHES):
             return
         say("building librdkafka and its tests, once")
         shutil.rmtree(HOME, ignore_errors=True)
@@ -42,16 +46,15 @@ def build():
             sh(["npm", "pack", PACKAGE], quiet=True, cwd=folder)
             sh(["tar", "xzf", *pathlib.Path(folder).glob("*.tgz")], quiet=True, cwd=folder)
             shutil.move(pathlib.Path(folder, "package/deps/librdkafka"), HOME)
-        source = (TESTS / "test.c").read_text()
-        for old, new in PATCHES.items():
-            assert old in source, f"test.c no longer says {old!r}: adapt the patch"
-            source = source.replace(old, new, 1)
-        (TESTS / "test.c").write_text(source)
+        for name, old, new in PATCHES:
+            source = (TESTS / name).read_text()
+            assert old in source, f"{name} no longer says {old!r}: adapt the patch"
+            (TESTS / name).write_text(source.replace(old, new, 1))
         sh(["bash", "./configure", "--disable-sasl", "--disable-curl"], quiet=True, cwd=HOME)
         jobs = f"-j{os.cpu_count()}"
         sh(["make", jobs, "libs"], quiet=True, cwd=HOME)
         sh(["make", jobs, "-C", "tests", "build"], quiet=True, cwd=HOME)
-        (HOME / "ready").touch()
+        (HOME / "ready").write_text(repr(PATCHES))
 
 
 def scripts():
