@@ -44,6 +44,14 @@ OWN = {
     "sessionId",
 }
 
+# Kafka's errors are fatal to librdkafka, so Highwater responds UNKNOWN_MEMBER_ID, after which a client joins again.
+MUST_REJOIN = {
+    "ConsumerGroupHeartbeat of no group",
+    "ConsumerGroupHeartbeat without a subscription",
+    "ShareGroupHeartbeat without a subscription",
+    "StreamsGroupHeartbeat of no group",
+}
+
 
 def encoded(data):
     return base64.b64encode(data).decode()
@@ -180,8 +188,8 @@ def consumer_groups(call, name, named):
     def has_partitions(response):
         return (response["assignment"] or {}).get("topicPartitions")
 
-    call("ConsumerGroupHeartbeat of no group", **group, member_id="a", member_epoch=1)
-    call("ConsumerGroupHeartbeat without a subscription", **group, member_id="a")
+    call("ConsumerGroupHeartbeat of no group", **group, member_id="a", member_epoch=1, only=codes)
+    call("ConsumerGroupHeartbeat without a subscription", **group, member_id="a", only=codes)
     call("ConsumerGroupHeartbeat with an unknown assignor", **join, server_assignor="unknown")
     epoch = call("ConsumerGroupHeartbeat", **join, instance_id="i", until=has_partitions, only=without_epochs)["memberEpoch"]
     member = group | {"member_id": "a"}
@@ -242,9 +250,10 @@ def share_groups(call, name, named):
     def acquired(response):
         return [run for topic in response["responses"] for row in topic["partitions"] for run in row["acquiredRecords"]]
 
-    offsets = [topic | {"partitions": [{"partition_index": 0, "start_offset": 0}]}]
+    # This is the log start offset. From an earlier one, Kafka's fetches often stay empty.
+    offsets = [topic | {"partitions": [{"partition_index": 0, "start_offset": 1}]}]
     call("AlterShareGroupOffsets", **group, topics=offsets)
-    call("ShareGroupHeartbeat without a subscription", **member)
+    call("ShareGroupHeartbeat without a subscription", **member, only=codes)
     call("ShareGroupHeartbeat of a consumer group", **member | {"group_id": "consumers"}, subscribed_topic_names=[name])
     has_partitions = {"until": lambda response: (response["assignment"] or {}).get("topicPartitions"), "only": without_epochs}
     epoch = call("ShareGroupHeartbeat", **member, subscribed_topic_names=[name], **has_partitions)["memberEpoch"]
@@ -401,6 +410,8 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
         kafka.close()
     ours, theirs = (session.responses for session in sessions)
     assert {label.split()[0] for label in ours} == set(KEYS)
+    for label in MUST_REJOIN:
+        assert ours[label] == [25] and theirs.pop(label) in ([42], [69]), label
     different = [
         f"{label}\n  Highwater: {ours.get(label)}\n  Kafka:     {theirs[label]}" for label in theirs if ours.get(label) != theirs[label]
     ]
