@@ -50,8 +50,6 @@ pub(crate) struct Described {
     pub(crate) id: Uuid,
     /// By partition: where its leader is reached, if it has one.
     pub(crate) leaders: Vec<Option<String>>,
-    /// The leader epoch of each partition.
-    pub(crate) epochs: Vec<i32>,
 }
 
 /// The size limit of a reader that expects records whenever its partition has any.
@@ -107,20 +105,14 @@ impl Client {
             of_broker.map(|broker| format!("{}:{}", broker.host, broker.port))
         };
         let mut leaders = vec![None; topic.partitions.len()];
-        let mut epochs = vec![-1; leaders.len()];
         for row in &topic.partitions {
             if let Some(leader) = leaders.get_mut(row.partition_index as usize) {
                 *leader = address(row.leader_id);
-                epochs[row.partition_index as usize] = row.leader_epoch;
             }
         }
         let id = topic.topic_id;
         self.world.told_topic(name, id, leaders.len());
-        Ok(Some(Described {
-            id,
-            leaders,
-            epochs,
-        }))
+        Ok(Some(Described { id, leaders }))
     }
 
     /// Has a topic created: the code that is answered.

@@ -14,13 +14,7 @@ use crate::client::Client;
 
 /// Returns the address of a partition's leader, as a random node reports it after a backoff.
 async fn find_leader(client: &mut Client, partition: i32) -> Option<String> {
-    let (address, _) = find_leader_and_epoch(client, partition).await?;
-    Some(address)
-}
-
-async fn find_leader_and_epoch(client: &mut Client, partition: i32) -> Option<(String, i32)> {
     client.back_off().await;
     let topic = client.describe(&client.topic.name.clone()).await.ok()??;
-    let address = topic.leaders.into_iter().nth(partition as usize)??;
-    Some((address, topic.epochs[partition as usize]))
+    topic.leaders.into_iter().nth(partition as usize)?
 }

@@ -11,7 +11,7 @@ use highwater_core::records::build::Producer as Identity;
 use highwater_core::wire::Str;
 use highwater_io_sim::clock;
 
-use super::find_leader_and_epoch;
+use super::find_leader;
 use crate::client::Client;
 use crate::client::transactions::Transactional;
 use crate::events::{self, Kind};
@@ -39,10 +39,6 @@ pub(crate) struct Writer {
     transactional_id: Option<Str>,
     is_modern: bool,
     leader: Option<String>,
-    /// The highest leader epoch that it has seen in each partition.
-    epochs: BTreeMap<i32, i32>,
-    /// Whether `leader` comes from metadata with a lower epoch. Like a client before KIP-320, it uses that leader anyway.
-    is_leader_deposed: bool,
     /// Whether a batch of the current transaction was sent twice.
     has_retried: bool,
 }
@@ -60,8 +56,6 @@ impl Writer {
             is_quiet,
             is_modern: draw::percent(50),
             leader: None,
-            epochs: BTreeMap::new(),
-            is_leader_deposed: false,
             has_retried: false,
         }
     }
@@ -114,13 +108,12 @@ impl Writer {
     }
 
     async fn find_leader(&mut self) {
-        let found = find_leader_and_epoch(&mut self.client, self.partition).await;
-        self.leader = found.map(|(address, epoch)| {
-            let highest = self.epochs.entry(self.partition).or_insert(epoch);
-            self.is_leader_deposed = epoch < *highest;
-            *highest = epoch.max(*highest);
-            address
-        });
+        self.leader = find_leader(&mut self.client, self.partition).await;
+    }
+
+    fn is_leader_deposed(&self) -> bool {
+        let partition = format!("{}-{}", self.client.topic.name, self.partition);
+        (self.leader.as_ref()).is_some_and(|it| !self.client.world.is_latest_leader(it, &partition))
     }
 
     async fn relocate(&mut self) {
@@ -270,7 +263,7 @@ impl Writer {
             return Ok(());
         }
         let is_out_of_order = code == ErrorCode::OutOfOrderSequenceNumber.code();
-        if is_out_of_order && self.is_leader_deposed {
+        if is_out_of_order && self.is_leader_deposed() {
             // An isolated leader lacks what its successor has acknowledged. A real gap shows again when the successor gets the retry.
             self.note(format_args!(
                 "retries, because {:?} is deposed",
