@@ -5,13 +5,16 @@
 //! | `healthy` | The check is complete and passes. While nodes stay dead, it names only those and their consequences. |
 //!
 //! A node that has lost fsynced bytes is rightly reported, even if other replicas had them. The operator accepts that, as the manual says.
+//! So is a copy whose last record a tiered topic has compacted, because nothing then shows that the leader has had it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use highwater_client::admin::topics;
 use highwater_client::health::{self, Found, Health, Problem};
-use highwater_client::{Config, Whom};
+use highwater_client::{Client, Config, Whom};
 use highwater_core::finding::{Cause, Kind};
+use highwater_core::records::Header;
 use highwater_core::wire::live::DiscardFindingsRequest;
 use highwater_io_sim::task;
 use madsim::runtime::NodeHandle;
@@ -44,17 +47,49 @@ impl Checker {
         Self { machine, config }
     }
 
-    /// Fails as the command would, if no broker responds.
-    pub(crate) async fn check(&self) -> Result<Health, String> {
+    async fn run<T: Send + 'static>(
+        &self,
+        work: impl AsyncFnOnce(&mut Client) -> T + Send + 'static,
+    ) -> T {
         let (config, (sender, result)) = (self.config.clone(), tokio::sync::oneshot::channel());
         self.machine.spawn(async move {
             task::spawn_pinned("health", move || async move {
                 let mut client = config.client().expect("the addresses are valid");
-                let checked = health::check(&mut client, &|_| ()).await;
-                let _ = sender.send(checked.map_err(|error| error.to_string()));
+                let _ = sender.send(work(&mut client).await);
             });
         });
         result.await.expect("this machine is never killed")
+    }
+
+    /// Fails as the command would, if no broker responds.
+    pub(crate) async fn check(&self) -> Result<Health, String> {
+        let checked = self.run(async |client| {
+            (health::check(client, &|_| ()).await).map_err(|error| error.to_string())
+        });
+        checked.await
+    }
+
+    /// Returns true for a copy whose committed record is in a range of the object store that compaction has emptied.
+    async fn is_compacted_away(&self, health: &Health, found: &Found) -> bool {
+        let reports = (health.seen.reports.all()).filter(|it| Some(it.0) == found.broker);
+        let mut copies = reports.flat_map(|it| &it.1.copies);
+        let Some(copy) = copies.find(|it| it.name == found.subject) else {
+            return false;
+        };
+        let topic = (health.seen.topics.iter()).find(|it| it.topic_id == copy.topic_id);
+        let (Some(topic), [record]) = (topic, &copy.committed[..]) else {
+            return false;
+        };
+        let (name, partition, offset) = (
+            topics::name(topic).to_owned(),
+            copy.partition,
+            record.offset,
+        );
+        let next_offset = self.run(async move |client| {
+            let read = client.fetch_partition((&name, partition), offset, 1, TIMEOUT / 2);
+            Header::parse(&read.await.ok()??.batches).map(|it| it.base_offset)
+        });
+        found.kind == Kind::UnrecoveredCopy && record.is_remote && next_offset.await > Some(offset)
     }
 
     /// Has a report of a loss ended, or a copy deleted. The next check shows the result.
@@ -93,7 +128,7 @@ pub(crate) async fn check_passes(
         Kind::GroupBeyondEnd => commits_counters(&found.subject),
         kind => Problem::of(kind).is_warning(),
     };
-    let is_true_loss = |found: &&Found| {
+    let is_true_loss = |found: &Found| {
         let subject = found.subject.strip_prefix("broker.");
         let node = subject.map_or(found.broker, |id| id.parse().ok());
         let is_set_back = node.is_some_and(|id| set_back.contains(&id));
@@ -116,8 +151,10 @@ pub(crate) async fn check_passes(
     };
     let passed = rest::comes_about(async || {
         let health = checker.check().await?;
-        for loss in health.findings.iter().filter(is_true_loss) {
-            checker.accept(loss).await;
+        for found in &health.findings {
+            if is_true_loss(found) || checker.is_compacted_away(&health, found).await {
+                checker.accept(found).await;
+            }
         }
         let mut causes = health.diagnoses.iter().flat_map(|it| &it.findings);
         if let Some(found) = causes.find(|it| !is_expected(it)) {
