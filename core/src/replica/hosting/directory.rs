@@ -20,18 +20,23 @@ pub(super) fn check_directory(turn: &mut Turn<'_>, bookmarks: &[String], peer_en
     // The metadata keeps one bookmark of a lost directory, without its id. It may be that of an empty one that has run in between.
     let lost = (expected.lost).filter(|index| !peer_ends.was_elsewhere_at(broker, *index));
     let went_back = !expected.is_replaced || lost > found;
-    if went_back && let Some(partition) = dependent_partition(turn.image, broker) {
+    if went_back
+        && let Some(partition) = dependent_partition(turn.image, broker, expected.is_replaced)
+    {
         report_broker_rollback(turn, Cause::OldDirectory, broker, partition);
     }
 }
 
 /// Returns a partition that still takes the broker's replica for complete, because no other has taken over.
-fn dependent_partition(image: &Image, broker: BrokerId) -> Option<Str> {
+fn dependent_partition(image: &Image, broker: BrokerId, is_replaced: bool) -> Option<Str> {
     image.topics.iter().find_map(|(name, topic)| {
         let (number, _) = (0..).zip(&topic.partitions).find(|(number, partition)| {
             let key = (topic.id, *number);
+            // The registration of another directory changes every partition whose ISR has the broker. An unchanged one was created
+            // later, and has arrived in the same snapshot.
+            let is_new = is_replaced && partition.partition_epoch == 0;
             // A copy that is known to be lost has its own report.
-            partition.isr.contains(&broker) && partition.last_in_sync.is_none()
+            partition.isr.contains(&broker) && partition.last_in_sync.is_none() && !is_new
                 || partition.leader.is_none()
                     && image.complete_outside_isr(key).any(|id| id == broker)
                 || image

@@ -286,14 +286,36 @@ fn a_lagging_follower_that_has_truncated_its_copy_of_a_compacted_log_has_not_gon
     }
 }
 
+fn record_bookmark(alone: &mut Alone) -> String {
+    let (broker_id, index) = (ME.0, alone.node.image().index.0 as i64);
+    let bookmark = alone.node.image().bookmark().unwrap();
+    alone.learn_of(Record::Bookmark(BookmarkRecord { broker_id, index }));
+    bookmark
+}
+
+#[test]
+fn a_partition_that_is_newer_than_the_registration_does_not_rely_on_the_directory() {
+    let mut first = Alone::new();
+    // No partition awaits the first directory.
+    first.ask(5, crate::alone::delete("t"));
+    let bookmark = record_bookmark(&mut first);
+    let mut empty = first.replaced();
+    record_bookmark(&mut empty);
+    let mut returned = empty.restart_with_bookmark(&bookmark);
+    returned.create_topic("new", 1, 1);
+
+    // A broker that catches up from a snapshot learns all of this at once.
+    let later = returned.history.split_off(first.history.len());
+    let mut merged = (*later[0]).clone();
+    merged.records = later.iter().flat_map(|it| it.records.clone()).collect();
+    first.history.push(merged.into());
+    let returned = first.restart_with_bookmark(&bookmark);
+    assert_eq!(returned.node.image().topics["new"].partitions[0].isr, [ME]);
+    assert!(!is_reported(&returned));
+}
+
 #[test]
 fn a_broker_does_not_compare_its_directory_with_the_bookmark_of_an_empty_one() {
-    let record_bookmark = |alone: &mut Alone| {
-        let (broker_id, index) = (ME.0, alone.node.image().index.0 as i64);
-        let bookmark = alone.node.image().bookmark().unwrap();
-        alone.learn_of(Record::Bookmark(BookmarkRecord { broker_id, index }));
-        bookmark
-    };
     for (is_snapshot, has_new_topic) in [(false, false), (false, true), (true, false)] {
         let mut first = Alone::new();
         first.create_topic("single", 1, 1);
