@@ -480,9 +480,10 @@ fn an_empty_disk_leads_nothing_though_its_broker_was_unregistered_before() {
             request.log_dirs = vec![highwater_core::wire::Uuid([9; 16])];
         });
         // This broker has a replica, and had all but the last records.
+        let after = image(&alone, number);
         assert_eq!(
-            image(&alone, number).leader,
-            None,
+            (after.leader, after.isr),
+            (None, vec![]),
             "unregistered: {is_unregistered}"
         );
     }

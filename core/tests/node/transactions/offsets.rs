@@ -5,6 +5,9 @@ use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
 use highwater_core::wire::live::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
+use highwater_core::wire::live::offset_delete_request::{
+    OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
+};
 use highwater_core::wire::live::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
@@ -13,7 +16,7 @@ use highwater_core::wire::live::txn_offset_commit_request::{
 };
 use highwater_core::wire::live::{
     AddOffsetsToTxnRequest, DescribeGroupsRequest, JoinGroupRequest, OffsetCommitRequest,
-    OffsetFetchRequest, TxnOffsetCommitRequest,
+    OffsetDeleteRequest, OffsetFetchRequest, TxnOffsetCommitRequest,
 };
 use highwater_core::{Lack, LogEvent};
 
@@ -273,6 +276,24 @@ fn where_a_group_was_in_a_topic_that_is_gone_does_not_come_back() {
     assert_eq!(commit_in(&mut alone, by, 5), 0);
     alone.ask(5, delete("t"));
     alone.create_topic("t", 1, 1);
+    assert_eq!(end(&mut alone, by, true), 0);
+    assert_eq!(committed(&mut alone, true), (0, -1));
+}
+
+#[test]
+fn a_deleted_offset_does_not_come_back_with_an_earlier_transaction() {
+    let mut alone = node();
+    commit(&mut alone, 3);
+    let by = committer(&mut alone);
+    assert_eq!(commit_in(&mut alone, by, 5), 0);
+    let request = OffsetDeleteRequest {
+        group_id: GROUP,
+        topics: vec![OffsetDeleteRequestTopic {
+            name: "t".into(),
+            partitions: vec![OffsetDeleteRequestPartition { partition_index: 0 }],
+        }],
+    };
+    alone.ask(0, Body::OffsetDelete(request));
     assert_eq!(end(&mut alone, by, true), 0);
     assert_eq!(committed(&mut alone, true), (0, -1));
 }
