@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use highwater_core::api::{Client, Origin};
-use highwater_core::live::{Body, Effect, Event, MetaEvent, Outbox, Request};
+use highwater_core::live::{Body, Effect, Event, FEATURES, MetaEvent, Outbox, Request};
 use highwater_core::wire::Uuid;
 use highwater_core::wire::live::broker_registration_request::{Feature, Listener};
 use highwater_core::wire::live::create_topics_request::CreatableTopic;
@@ -13,7 +13,6 @@ use highwater_core::wire::live::{
 };
 use highwater_core::{
     Boot, BrokerId, Config, ConnId, MetaIndex, Node, Now, QuorumRole, ReqId, Time, TimerId, Wall,
-    metadata,
 };
 
 const PARTITIONS_PER_BROKER: i32 = 500;
@@ -88,7 +87,7 @@ impl Controller {
     }
 
     fn register(&mut self, id: i32) {
-        let features = metadata::FEATURES.iter().map(|known| Feature {
+        let features = FEATURES.iter().map(|known| Feature {
             name: known.name.into(),
             min_supported_version: *known.levels.start(),
             max_supported_version: *known.levels.end(),
