@@ -2,9 +2,11 @@
 
 Each load runs at a tenth of its size too, to show how the costs grow. The lane fails if a target is missed. The data goes to TMPDIR.
 
-  partitions   100,000 partitions, of which every hundredth has a record: under 200 MB, under 1% of a core when idle, and a produce to the
-               log that opens last is acknowledged within 2 s of the start that follows kill -9
-  connections  10,000 idle connections that have each sent a request: the whole node stays under 50 MB
+  partitions   100,000 partitions, of which every hundredth has a record: under 190 MB, or 220 MB after a restart, under 1% of a core when
+               idle, and a produce to the log that opens last is acknowledged within 2 s of the start that follows kill -9
+  connections  10,000 idle connections that have each sent a request: the whole node stays under 40 MB
+
+Memory is without the pages of the program's file, which the kernel maps ahead of use and can drop. Only `peak_mb` includes them.
 """
 import argparse
 import contextlib
@@ -22,7 +24,7 @@ from support.run import Failed, lane, say
 
 PARTITIONS, PER_TOPIC, CONNECTIONS = 100_000, 1_000, 10_000
 IDLE_SECONDS = 10
-TARGETS = {"created_mb": 200, "restarted_mb": 200, "acknowledged_s": 2, "idle_cpu_percent": 1, "connections_mb": 50}
+TARGETS = {"created_mb": 190, "restarted_mb": 220, "acknowledged_s": 2, "idle_cpu_percent": 1, "connections_mb": 40}
 
 
 @contextlib.contextmanager
@@ -40,7 +42,7 @@ def proc(node: Node, name: str) -> str:
     return pathlib.Path(f"/proc/{node.process.pid}/{name}").read_text()
 
 
-def memory_mb(node: Node, field: str = "VmRSS") -> float:
+def memory_mb(node: Node, field: str = "RssAnon") -> float:
     return int(proc(node, "status").split(f"{field}:")[1].split()[0]) / 1024
 
 

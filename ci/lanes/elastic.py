@@ -21,7 +21,7 @@ from support.run import Failed, lane, say
 inside(pathlib.Path(__file__).resolve())
 from support import numbered  # noqa: E402 - it needs the clients' Python
 
-MAX_MEMORY_MB, MAX_UNWRITABLE_S, MAX_LEADER_BALANCE_S = 400, 2.0, 60
+MAX_MEMORY_MB, MAX_UNWRITABLE_S, MAX_LEADER_BALANCE_S = 200, 2.0, 60
 # With --untimed, a wait only has to end.
 UNTIMED_WAIT_S = 300
 
@@ -72,7 +72,8 @@ def exercise(cluster: Roles, is_timed: bool) -> dict[str, object]:
     eventually("leadership is even again", lambda: is_even(cluster), balance_seconds, 0.5)
     leader_balance = time.monotonic() - restarted
     finished("restarted every broker")
-    memory = sum(memory_mb(node.process.pid) for node in cluster.created if node.process)
+    # All nodes share the pages of the program's file.
+    memory = sum(memory_mb(node.process.pid, "RssAnon") for node in cluster.created if node.process)
     for number in range(7, 13):
         cluster.run("cluster", "decommission", number)
         cluster.brokers.pop(number).stop()
