@@ -16,13 +16,14 @@ use std::collections::BTreeMap;
 
 use highwater::audit::Step;
 use highwater_core::invariant::history::Violation;
-use highwater_core::{BrokerId, Node};
+use highwater_core::live::Effect;
+use highwater_core::{BrokerId, Cut, Node};
 use highwater_io_sim::shadow::{self, Change};
 use madsim::task::NodeId;
 
 pub(crate) use rights::Right;
 
-use crate::events::{self, Kind};
+use crate::events;
 use crate::library::cluster::Machine;
 use crate::plan::Feature;
 use crate::world::World;
@@ -90,7 +91,7 @@ pub(crate) fn steps() -> u64 {
 /// Checks `one-history`, at the end of a seed in which no node has lost fsynced bytes.
 pub(crate) fn check_one_history(world: &World) {
     // A directory that is put back is quarantined where another would be truncated.
-    if events::counts().0[Kind::VolumeMountedAgain as usize] > 0 {
+    if events::was_volume_mounted_again() {
         return;
     }
     if let Some(what) = AUDIT.with_borrow_mut(|audit| audit.as_mut()?.first_quarantine.take()) {
@@ -149,6 +150,7 @@ impl Audit {
                 }
                 effects.iter().try_for_each(|effect| {
                     self.logs.on_effect(me, node, effect);
+                    self.record_empty_start(node, effect);
                     self.bookmarks.on_effect(me, effect)?;
                     cleanup::on_effect(node, effect)?;
                     markers::on_effect(node, effect)?;
@@ -162,6 +164,15 @@ impl Audit {
                 Ok(())
             }
             Step::FrameSent(to, frame) => self.votes.on_sent(&self.machines, me, to, frame),
+        }
+    }
+
+    fn record_empty_start(&self, node: &Node, effect: &Effect) {
+        if let Effect::Truncate { log, to, .. } = effect
+            && let (Cut::Anew(start), Some(partition)) = (to, node.partition(*log))
+            && let Some(topic) = (self.world.topics.iter()).find(|it| *it.name == *partition.topic)
+        {
+            topic.contents().on_empty_start(partition.number, *start);
         }
     }
 }

@@ -315,6 +315,10 @@ pub(crate) fn counts() -> Counts {
     OBSERVED.with_borrow(|observed| observed.counts)
 }
 
+pub(crate) fn was_volume_mounted_again() -> bool {
+    counts().0[Kind::VolumeMountedAgain as usize] > 0
+}
+
 /// Returns when another node became leader of a partition, in a later epoch than any
 /// in which `node` led it.
 pub(crate) fn deposed(node: NodeId, partition: &str) -> Option<Duration> {

@@ -65,6 +65,8 @@ pub(crate) struct Contents {
     scans: Vec<(i32, usize, Scan)>,
     /// By partition: the greatest offset in a DeleteRecords request.
     deleted_below: BTreeMap<i32, Offset>,
+    /// The partitions and offsets at which a replica has started an empty log, without producer state.
+    empty_starts: BTreeSet<(i32, Offset)>,
 }
 
 fn violation(property: &'static str, partition: i32, what: String) -> Result<(), Violation> {
@@ -171,12 +173,23 @@ impl Contents {
         }
         match *sent.offset.get_or_insert(offset) {
             first if first == offset => Ok(()),
-            first => violation(
-                "duplicate",
-                partition,
-                format!("{id:?} is at {first} and at {offset}"),
-            ),
+            first => {
+                // A replica that starts after a deleted row cannot recognise its retry. Only the retry counts from then on.
+                let (deleted, retried) = (first.min(offset), first.max(offset));
+                let between = (partition, deleted + 1)..=(partition, retried);
+                if sent.transaction.is_some() || self.empty_starts.range(between).next().is_none() {
+                    let what = format!("{id:?} is at {first} and at {offset}");
+                    return violation("duplicate", partition, what);
+                }
+                sent.offset = Some(retried);
+                self.log.remove(&(partition, deleted));
+                Ok(())
+            }
         }
+    }
+
+    pub(crate) fn on_empty_start(&mut self, partition: i32, start: Offset) {
+        self.empty_starts.insert((partition, start));
     }
 
     pub(crate) fn on_delete_records(&mut self, partition: i32, below: Offset) {

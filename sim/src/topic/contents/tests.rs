@@ -130,3 +130,15 @@ fn an_unseen_row_excuses_only_later_reads_of_a_log_that_may_have_deleted_it() {
     assert!(!check(false, 2));
     assert!(!check(true, 0));
 }
+
+#[test]
+fn a_retry_is_a_duplicate_unless_a_replica_has_started_after_the_original() {
+    for (start, is_duplicate) in [(4, true), (5, false), (9, false), (10, true)] {
+        let mut contents = Contents::new(Features::of(&[]), 1);
+        contents.on_send(0, &[row(1)], None);
+        contents.on_ack(0, 4, &[row(1).id]).unwrap();
+        contents.on_empty_start(0, start);
+        let retried = contents.on_ack(0, 9, &[row(1).id]);
+        assert_eq!(retried.is_err(), is_duplicate, "start {start}");
+    }
+}
