@@ -19,6 +19,7 @@ use highwater_core::wire::live::DiscardFindingsRequest;
 use highwater_io_sim::task;
 use madsim::runtime::NodeHandle;
 
+use crate::events::was_volume_mounted_again;
 use crate::library::cluster::{Machine, client_machine};
 use crate::plan::{Feature, Plan};
 use crate::rest;
@@ -141,6 +142,8 @@ pub(crate) async fn check_passes(
                         .and_then(disk)
                         .is_some_and(|it| it.unsynced_bytes_lost > 0)
             }
+            // A tiered log that was put back cannot be compared if its records have expired meanwhile.
+            (Kind::RolledBack, Some(Cause::PutBack)) => is_set_back || was_volume_mounted_again(),
             // No checksum covers a leader epoch, so a copy with a corrupt one looks like that of another history.
             (Kind::RolledBack, _)
             | (Kind::UnrecoveredCopy, Some(Cause::Corrupt | Cause::UnknownEpoch) | None) => {
