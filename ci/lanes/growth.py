@@ -111,9 +111,13 @@ def answer(node, requests):
                 assert reply(s), "the connection was closed"
         # The first time files are opened, and room is made.
         ask()
-        before = instructions(node)
-        ask()
-        return (instructions(node) - before) // len(requests)
+        # Periodic work on all partitions can fall into one round, but not into both.
+        rounds = []
+        for _ in range(2):
+            before = instructions(node)
+            ask()
+            rounds.append(instructions(node) - before)
+        return min(rounds) // len(requests)
 
 
 def watched(node, topics, offset, requests):
