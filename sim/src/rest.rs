@@ -22,7 +22,7 @@ use crate::world::{OFFSETS, TOPIC, World};
 use crate::{copies, inside};
 
 /// Simulated time within which every partition has a leader and all its live replicas in sync, from when whoever lags has
-/// last caught up by a byte.
+/// last caught up by a byte, or has joined an ISR.
 const SETTLED: Duration = Duration::from_secs(30);
 
 /// Simulated time that is longer than any client waits, and than a member's sleep, its session and a rebalance together.
@@ -64,12 +64,17 @@ pub(crate) async fn settle(
     let settling = machine.spawn(async move {
         let mut deadline = clock::mono() + SETTLED;
         let (mut least, mut most, mut may_restart) = (u64::MAX, 0, true);
+        let mut fewest_outside = usize::MAX;
         loop {
             let what = match rest.look(&mut judge).await {
                 Ok(placement) => return Ok(placement),
                 Err(what) => what,
             };
-            let behind = rest.behind(&mut judge).await;
+            let (behind, outside) = rest.behind(&mut judge).await;
+            // A replica of a tiered partition catches up by dropping its log, which its size does not show.
+            if outside < fewest_outside {
+                (fewest_outside, deadline) = (outside, clock::mono() + SETTLED);
+            }
             if behind != u64::MAX {
                 most = most.max(behind);
             }
@@ -358,12 +363,12 @@ impl Rest {
         Ok(told)
     }
 
-    /// How many bytes live replicas that are out of sync lack of what their leaders have.
-    async fn behind(&self, judge: &mut Client) -> u64 {
+    /// Returns the bytes that the live replicas outside an ISR lack, and the number of those replicas.
+    async fn behind(&self, judge: &mut Client) -> (u64, usize) {
         let Ok(told) = judge.placement(&self.addresses[0]).await else {
-            return u64::MAX;
+            return (u64::MAX, usize::MAX);
         };
-        let mut behind: u64 = 0;
+        let (mut behind, mut outside) = (0, 0);
         for ((topic, number), placed) in &told.partitions {
             let folder = format!("{topic}-{number}");
             let out = placed.replicas.iter().filter(|id| !placed.isr.contains(id));
@@ -373,9 +378,10 @@ impl Rest {
             for replica in out.filter_map(|&id| self.machine(id)) {
                 let all = copies::size(leader, folder.clone()).await;
                 behind += all.saturating_sub(copies::size(replica, folder.clone()).await);
+                outside += 1;
             }
         }
-        behind
+        (behind, outside)
     }
 
     /// The machine of a broker that lives.
