@@ -1,6 +1,7 @@
 """Runs the I/O contract tests on the fallback for other Unix systems: portable [--macos]."""
 
 import argparse
+import os
 
 from support import cargo
 from support.run import lane, sh
@@ -12,13 +13,13 @@ def portable(macos: bool) -> dict[str, int]:
     # With all default members selected, the dependencies keep the features of `cargo test` and are not built again.
     passed = cargo.test("--features", "highwater-io-real/portable", "--test", "contract")
     if macos:
-        sh(["rustup", "target", "add", MACOS], quiet=True)
         # A check links nothing, so the C libraries of zstd and lz4 need no cross compiler.
-        without_c = {f"{tool}_{MACOS.replace('-', '_')}": "true" for tool in ("CC", "AR")}
-        sh(
-            ["cargo", "clippy", "--locked", "-q", "--target", MACOS, "-p", "highwater", "--", "-D", "warnings"],
-            cargo.ENVIRONMENT | without_c,
-        )
+        environment = cargo.ENVIRONMENT | {f"{tool}_{MACOS.replace('-', '_')}": "true" for tool in ("CC", "AR")}
+        command = ["cargo", "clippy", "--locked", "-q", "--target", MACOS, "-p", "highwater"]
+        if tools := cargo.toolchain_with_sources(MACOS):
+            environment |= {"PATH": f"{tools}:{os.environ['PATH']}", "RUSTC_BOOTSTRAP": "1"}
+            command += ["-Zbuild-std"]
+        sh([*command, "--", "-D", "warnings"], environment)
     return {"tests": passed}
 
 

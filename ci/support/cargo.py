@@ -11,7 +11,8 @@ import shlex
 import subprocess
 from typing import Any
 
-from support.run import ROOT, Failed, sh, tee
+from support.cache import conda_program
+from support.run import ROOT, Failed, say, sh, tee
 
 TARGET = ROOT / "target"
 # The lanes look for binaries in TARGET, whatever the user's configuration says.
@@ -88,6 +89,18 @@ def release(binary: str) -> pathlib.Path:
     """Builds a binary as its users do, and returns its path."""
     sh([*RELEASE, binary, *(["--package", binary] if binary in tools() else [])], ENVIRONMENT)
     return TARGET / "release" / binary
+
+
+def toolchain_with_sources(target: str) -> pathlib.Path | None:
+    """Returns the directory of a Rust that can compile the standard library for `target`, or None if that library is installed."""
+    def rustc(*arguments: str) -> str:
+        return subprocess.check_output(["rustc", *arguments], text=True).strip()
+
+    if pathlib.Path(rustc("--print", "target-libdir", "--target", target)).exists():
+        return None
+    say(f"Rust's standard library for {target} is not installed, so it is compiled too, with Rust from conda-forge. "
+        f"To avoid that, run `rustup target add {target}`.")
+    return conda_program("cargo", "rust", rustc("--version").split()[1], "rust-src").parent
 
 
 def without_assertions(binary: str) -> pathlib.Path:
