@@ -37,6 +37,7 @@ use std::time::Duration;
 pub use back::WayBack;
 pub use cluster::{Cluster, Edge, Offsets, Place};
 pub use compare::Comparison;
+#[cfg(feature = "backup")]
 pub(crate) use configs::reconcile_compaction_lags;
 pub use configs::{Configs, TopicConfigs};
 pub use copier::run;
