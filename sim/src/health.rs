@@ -13,6 +13,7 @@ use std::time::Duration;
 use highwater_client::admin::topics;
 use highwater_client::health::{self, Found, Health, Problem};
 use highwater_client::{Client, Config, Whom};
+use highwater_core::FlushPolicy;
 use highwater_core::finding::{Cause, Kind};
 use highwater_core::records::Header;
 use highwater_core::wire::live::DiscardFindingsRequest;
@@ -148,6 +149,10 @@ pub(crate) async fn check_passes(
             (Kind::RolledBack, _)
             | (Kind::UnrecoveredCopy, Some(Cause::Corrupt | Cause::UnknownEpoch) | None) => {
                 is_set_back
+            }
+            // With `flush=os`, a follower cannot tell that from a leader that has lost records: see `corrupt_epoch` in the core.
+            (Kind::UnrecoveredCopy, Some(Cause::LeaderBehind)) => {
+                is_set_back && plan.flush == FlushPolicy::Os
             }
             _ => false,
         }
