@@ -25,7 +25,7 @@ pub async fn on_broker(client: &mut Client, broker: i32) -> Result<Vec<ListedGro
     Ok(asked.await?.groups)
 }
 
-/// As [`offsets`], by group, for groups that `broker` coordinates. A group with an error is left out.
+/// Returns the offsets of share groups that `broker` coordinates, by group. A group with an error is left out.
 pub async fn share_offsets(
     client: &mut Client,
     broker: i32,

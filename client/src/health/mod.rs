@@ -1,6 +1,6 @@
 //! The health check. The command, the console and the simulator's seeds all call it. **Unstable.**
 //!
-//! [`observe`] asks the nodes, [`assess`] lists the findings, and [`diagnose`] combines those of one cause.
+//! `observe` asks the nodes, [`assess`] lists the findings, and [`diagnose`] combines those of one cause.
 #![allow(
     missing_docs,
     clippy::missing_errors_doc,
