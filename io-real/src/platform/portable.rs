@@ -105,6 +105,7 @@ impl Watches {
         None
     }
 
+    #[allow(clippy::needless_pass_by_ref_mut, reason = "the signature is Linux's")]
     pub(crate) fn add(&mut self, _: &File) -> Option<u64> {
         match *self {}
     }
