@@ -8,7 +8,7 @@
              containers from the chart's pods, with their probes, their hooks and a rolling restart
   hooks      the cases in which the preStop hook must not wait
   growth     from one pod to three
-  upgrade    from the pods of the last release's chart
+  upgrade    from the pods of the first release's chart, that of 0.3.0
   sasl, sasl-tls
              logins, ACLs, the console and the backup's CronJob
   external   a client outside the pods' network, with TLS
