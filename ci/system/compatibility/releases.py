@@ -4,7 +4,7 @@ import pathlib
 from support.run import Failed, sh
 
 # The commit of each version. Add every new release.
-RELEASES = {"0.2.0": "12af9a4b", "0.3.0": "a3edf7a9", "0.4.0": "1bee64ba"}
+RELEASES = {"0.2.0": "12af9a4b", "0.3.0": "a3edf7a9", "0.4.0": "1bee64ba", "0.5.0": "ce87a62f"}
 
 
 def extract(commit: str, tree: pathlib.Path) -> None:

@@ -82,6 +82,11 @@ fn a_backup_of_format_2_is_restored() {
     check_restore("backup-2");
 }
 
+#[test]
+fn a_backup_of_release_0_5_0_is_restored() {
+    check_restore("backup-2-0.5.0");
+}
+
 /// `ci/tools/fixtures/write_backup.py` wrote the fixtures.
 fn check_restore(name: &str) {
     let settings = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n";

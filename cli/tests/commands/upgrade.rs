@@ -330,6 +330,12 @@ fn format_4_opens() {
     check_fixture("format-4");
 }
 
+/// This directory is at level 5, but records format 4, because it has no index file yet. `indexes` has directories that do.
+#[test]
+fn format_5_opens() {
+    check_fixture("format-5");
+}
+
 fn check_journal(fixture: &str) {
     let directory = copy_fixture(fixture, fixture);
     let segment = fs::read(directory.join("data/journaled-0/00000000000000000000.log")).unwrap();
@@ -354,6 +360,11 @@ fn records_that_only_a_journal_of_format_3_has_are_recovered() {
 #[test]
 fn records_that_only_a_journal_of_format_4_has_are_recovered() {
     check_journal("journal-4");
+}
+
+#[test]
+fn records_that_only_a_journal_of_format_5_has_are_recovered() {
+    check_journal("journal-5");
 }
 
 #[test]

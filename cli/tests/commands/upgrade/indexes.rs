@@ -63,7 +63,16 @@ fn the_indexes_of_format_4_move_to_files_only_after_the_upgrade() {
 
 #[test]
 fn the_index_files_of_format_5_are_read() {
-    let directory = prepare("indexes-5", PLAINTEXT);
+    check_index_files("indexes-5");
+}
+
+#[test]
+fn the_index_files_of_release_0_5_0_are_read() {
+    check_index_files("indexes-5-0.5.0");
+}
+
+fn check_index_files(fixture: &str) {
+    let directory = prepare(fixture, PLAINTEXT);
     assert_eq!(index_files(&directory), 2);
     assert_records_are_found(&Node::start(&directory), &directory);
 }
