@@ -59,7 +59,7 @@ spec:
       containers:
         - name: highwater
           # Push the image to your own registry: see docs/deployment.md#the-image.
-          image: registry.example/highwater:0.5.0
+          image: registry.example/highwater:0.6.0
           args: ["start", "/etc/highwater/server.properties", "--environment", "--log-format", "json"]
           env:
             - name: POD_NAME

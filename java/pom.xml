@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>highwater</groupId>
   <artifactId>highwater-junit</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <description>Tests Kafka applications under faults: the highwater binary, and a JUnit 5 extension</description>
   <licenses><license><name>Apache-2.0</name></license></licenses>
 

@@ -18,7 +18,7 @@
     <dependency>
       <groupId>highwater</groupId>
       <artifactId>highwater-junit</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
