@@ -1,6 +1,7 @@
 //! The binary opens data directories that earlier releases wrote. The scripts in `ci/tools/fixtures` made the fixtures.
 
 mod features;
+mod findings;
 mod indexes;
 mod lost;
 mod markers;
