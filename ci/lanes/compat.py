@@ -1,11 +1,10 @@
 """Checks that a program written against the last release still works.
 
   ci/lane compat                  commands, flags, JSON keys, metrics, config keys, HTTP routes and API versions; takes seconds
-  ci/lane compat crates           the public items of the library crates; takes minutes
-  ci/lane compat behaviour        the examples and library tests of every release; takes longest
+  ci/lane compat crates           the items of the public crates that the user's pages show; takes minutes
+  ci/lane compat behaviour        the release's examples, and the tests in its user's pages; takes longest
   ci/lane compat record COMMIT    makes COMMIT the last release. The binary must be a build of that commit.
 
-The first and the third also fail if a known failure of a released test is not under "Breaking changes" in the changelog.
 docs/internals/compatibility.md states the promise, and what this lane cannot see.
 """
 import argparse
@@ -16,7 +15,7 @@ import tempfile
 from support import cargo
 from support.cli import Cli
 from support.run import Failed, lane
-from system.compatibility import arguments, behaviour, crates, mirror, node, outcomes, sandbox, snapshot
+from system.compatibility import arguments, behaviour, crates, mirror, node, sandbox, snapshot
 
 
 def probe(binary: pathlib.Path) -> set[str]:
@@ -29,9 +28,7 @@ def compat(given: argparse.Namespace) -> dict[str, int]:
     if given.part == "crates":
         return crates.check(snapshot.read()[0])
     if given.part == "behaviour":
-        return behaviour.check()
-    # Fails if the changelog does not list a known failure.
-    outcomes.read_known_failures()
+        return behaviour.check(snapshot.read()[0])
     binary = (given.binary or cargo.build("highwater")).resolve()
     current = probe(binary)
     if given.part == "record":

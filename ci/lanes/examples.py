@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 
 from support.cache import apt, python
-from support.projects import SIMULATED_PACKAGES, SIMULATED_TARGET, simulated_workspace
+from support.projects import SIMULATED_PACKAGES, SIMULATED_TARGET, add_documented_tests, simulated_workspace
 from support.run import ROOT, Failed, lane, sh
 
 # Pinned, like the clients.
@@ -34,15 +34,6 @@ class Projects:
     def cargo(self, *arguments: str, check: bool = True) -> str:
         output: str = sh(["cargo", *arguments], self.environment, quiet=True, check=check, cwd=self.directory).stdout
         return output
-
-
-def add_documented_tests(orders: pathlib.Path) -> None:
-    for page in (ROOT / "README.md", ROOT / "docs" / "testing-your-application.md"):
-        blocks = [block for block in re.findall(r"```rust\n(.*?)```", page.read_text(), re.S) if "#[test]" in block]
-        if not blocks:
-            raise Failed(f"{page.name} shows no test")
-        for number, block in enumerate(blocks):
-            (orders / "tests" / f"{page.stem.lower().replace('-', '_')}_{number}.rs").write_text(block)
 
 
 def check_binary_uses_real_io() -> None:
@@ -77,11 +68,11 @@ def browse(output: pathlib.Path, *options: str) -> str:
 
 
 def check(projects: Projects) -> Figures:
-    add_documented_tests(projects.orders)
+    documented = add_documented_tests(ROOT, "highwater_sim", projects.orders)
     shutil.copy(TESTS / "hostile_text.rs", projects.orders / "tests")
     shutil.copy(ROOT / "ci" / "system" / "dependent" / "lean.rs", projects.orders / "tests")
     output = projects.cargo("test", *SIMULATED_PACKAGES)
-    for test in ("bills_each_order_exactly_once", "no_event_is_lost"):
+    for test in (*documented, "no_event_is_lost"):
         if f"{test} ... ok" not in output:
             raise Failed(f"the test {test} did not run:\n{output}")
     check_binary_uses_real_io()

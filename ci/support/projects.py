@@ -9,7 +9,6 @@ import re
 import shutil
 import sysconfig
 import venv
-from collections.abc import Sequence
 
 from support import cargo
 from support.cache import apt
@@ -43,7 +42,7 @@ def copy(source: pathlib.Path, destination: pathlib.Path) -> pathlib.Path:
     return destination
 
 
-def simulated_workspace(examples: pathlib.Path, directory: pathlib.Path, other_members: Sequence[str] = ()) -> dict[str, str]:
+def simulated_workspace(examples: pathlib.Path, directory: pathlib.Path) -> dict[str, str]:
     """Copies the simulated examples into one workspace, so that they share a build. Returns the environment for Cargo."""
     for name in SIMULATED_EXAMPLES:
         manifest = copy(examples / name, directory / name) / "Cargo.toml"
@@ -51,9 +50,30 @@ def simulated_workspace(examples: pathlib.Path, directory: pathlib.Path, other_m
     if len({(directory / name / ".cargo" / "config.toml").read_text() for name in SIMULATED_EXAMPLES}) > 1:
         raise Failed("the examples must have the same .cargo/config.toml")
     shutil.copytree(directory / "orders" / ".cargo", directory / ".cargo")
-    (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {[*SIMULATED_EXAMPLES, *other_members]}\n')
+    (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {SIMULATED_EXAMPLES}\n')
     sh([directory / "rskafka" / "vendor.sh"], quiet=True)
     return {"CARGO_TARGET_DIR": str(SIMULATED_TARGET), "HIGHWATER_OUTPUT_DIR": str(directory / "output")}
+
+
+def user_pages(tree: pathlib.Path) -> list[pathlib.Path]:
+    return [tree / "README.md", *sorted((tree / "docs").glob("*.md"))]
+
+
+def rust_blocks(page: str) -> list[str]:
+    return re.findall(r"```rust\n(.*?)```", page, re.S)
+
+
+def add_documented_tests(tree: pathlib.Path, crate: str, project: pathlib.Path) -> list[str]:
+    """Copies the tests of `crate` that the user's pages show into a project. Returns their names."""
+    names: list[str] = []
+    for page in user_pages(tree):
+        for number, block in enumerate(rust_blocks(page.read_text())):
+            if "#[test]" in block and crate in block:
+                (project / "tests" / f"{page.stem.lower().replace('-', '_')}_{number}.rs").write_text(block)
+                names += re.findall(r"#\[test\]\s+fn (\w+)", block)
+    if not names:
+        raise Failed(f"the user's pages show no test that uses {crate}")
+    return names
 
 
 def prepare_rdkafka() -> dict[str, str]:

@@ -1,7 +1,7 @@
-"""Compares the public items of every library crate with those of a release, using cargo-semver-checks.
+"""Compares the public crates with those of the last release, with cargo-semver-checks. Only the promised items count.
 
-The tool would build each crate alone, without the workspace's lock file and cfgs. The crates of 0.2.0 do not build that way, and the
-simulator's would be empty. So it is given the rustdoc JSON of one `cargo doc` per side.
+The tool would build each crate alone, without the workspace's lock file and cfgs, and the simulator's would be empty. So it is given the
+rustdoc JSON of one `cargo doc` per side.
 """
 import hashlib
 import json
@@ -9,13 +9,13 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
-from typing import Any
 
 from support import cargo
 from support.cache import CACHE, locked
 from support.run import ROOT, Failed, say, sh
-from system.compatibility import releases
+from system.compatibility import promised, releases
 
+PUBLIC_CRATES = ["highwater-client", "highwater-sandbox", "highwater-sim"]
 # It must support the rustdoc JSON format of the Rust toolchain in use.
 TOOL = "cargo-semver-checks@0.51.0"
 # Both sides share it, so that common dependencies are checked once. It is apart from other builds, because RUSTC_BOOTSTRAP reruns
@@ -40,58 +40,54 @@ def tool() -> pathlib.Path:
     return binary
 
 
-def packages(tree: pathlib.Path) -> list[dict[str, Any]]:
-    """Returns the packages that a user may depend on, which excludes the tools in ci/."""
-    metadata = json.loads(subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=tree))
-    tools = f"{metadata['workspace_root']}/ci/"
-    return [package for package in metadata["packages"] if package["publish"] != [] and not package["manifest_path"].startswith(tools)]
-
-
 def document(tree: pathlib.Path, destination: pathlib.Path) -> None:
-    """Writes PACKAGE.json for each library, and the index."""
+    """Writes PACKAGE.json for each public crate, and the index."""
     for stale in TARGET / "doc", destination:
         shutil.rmtree(stale, ignore_errors=True)
     # RUSTDOCFLAGS would replace the cfgs in the tree's .cargo/config.toml, whereas --config adds to them.
     flags = f"build.rustdocflags={json.dumps(RUSTDOC_FLAGS)}"
-    sh(["cargo", "doc", "--locked", "-q", "--workspace", "--lib", "--no-deps", "--config", flags], ENVIRONMENT, cwd=tree)
+    packages = [f"--package={name}" for name in PUBLIC_CRATES]
+    sh(["cargo", "doc", "--locked", "-q", *packages, "--lib", "--no-deps", "--config", flags], ENVIRONMENT, cwd=tree)
     destination.mkdir(parents=True)
-    features = {}
-    for package in packages(tree):
-        for target in package["targets"]:
-            if "lib" in target["kind"]:
-                file = TARGET / "doc" / f"{target['name']}.json"
-                if len(json.loads(file.read_bytes())["index"]) <= 1:
-                    raise Failed(f"{package['name']} has no items: unset RUSTFLAGS and RUSTDOCFLAGS, which replace `--cfg madsim`")
-                shutil.move(file, destination / f"{package['name']}.json")
-                features[package["name"]] = sorted(package["features"])
+    for name in PUBLIC_CRATES:
+        file = TARGET / "doc" / f"{name.replace('-', '_')}.json"
+        if len(json.loads(file.read_bytes())["index"]) <= 1:
+            raise Failed(f"{name} has no items: unset RUSTFLAGS and RUSTDOCFLAGS, which replace `--cfg madsim`")
+        shutil.move(file, destination / f"{name}.json")
+    metadata = json.loads(subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=tree))
+    features = {package["name"]: sorted(package["features"]) for package in metadata["packages"] if package["name"] in PUBLIC_CRATES}
     (destination / INDEX).write_text(json.dumps(features))
 
 
-def baseline(commit: str) -> pathlib.Path:
-    """Returns the directory with a release's JSON, which is cached for each toolchain."""
-    key = hashlib.sha256(subprocess.check_output(["rustdoc", "--version"], cwd=ROOT) + " ".join(RUSTDOC_FLAGS).encode()).hexdigest()
-    home = CACHE / "rustdoc-json" / f"{commit}-{key[:12]}"
+def baseline(commit: str, tree: pathlib.Path) -> pathlib.Path:
+    """Returns the directory with the JSON of the release in `tree`, which is cached for each toolchain."""
+    options = " ".join([*RUSTDOC_FLAGS, *PUBLIC_CRATES]).encode()
+    key = hashlib.sha256(subprocess.check_output(["rustdoc", "--version"], cwd=ROOT) + options).hexdigest()
+    home: pathlib.Path = CACHE / "rustdoc-json" / f"{commit}-{key[:12]}"
     if not (home / INDEX).exists():
-        # Outside the checkout, because cargo would merge the two .cargo/config.toml files.
-        with tempfile.TemporaryDirectory() as temporary:
-            tree = pathlib.Path(temporary)
-            releases.extract(commit, tree)
-            # While both sides have the same version, cargo would take the artifacts of one for those of the other.
-            clean = ["cargo", "clean", "--locked", "-q", "--workspace"]
-            sh(clean, ENVIRONMENT, cwd=tree)
-            document(tree, home)
-            sh(clean, ENVIRONMENT, cwd=tree)
+        # While both sides have the same version, cargo would take the artifacts of one for those of the other.
+        clean = ["cargo", "clean", "--locked", "-q", "--workspace"]
+        sh(clean, ENVIRONMENT, cwd=tree)
+        document(tree, home)
+        sh(clean, ENVIRONMENT, cwd=tree)
     return home
 
 
-def compare(released: pathlib.Path, current: pathlib.Path) -> dict[str, int]:
-    """Fails if a crate in `current` breaks a program written against `released`."""
+def compare(tree: pathlib.Path, released: pathlib.Path, current: pathlib.Path) -> dict[str, int]:
+    """Fails if a crate in `current` breaks an item of `released` that the release's `tree` shows."""
     before, now = (json.loads((side / INDEX).read_text()) for side in (released, current))
-    breaks = [f"{name} is gone" for name in before if name not in now]
-    for name in sorted(before.keys() & now.keys()):
-        breaks += [f"{name} has lost its feature `{feature}`" for feature in before[name] if feature not in now[name]]
-        # Without --release-type, a step from 0.2 to 0.3 would allow any change.
-        done = sh([tool(), "semver-checks", "--release-type", "minor", "--baseline-rustdoc", released / f"{name}.json",
+    breaks: list[str] = []
+    count = 0
+    for name in PUBLIC_CRATES:
+        shown = promised.shown_names(tree, name)
+        breaks += [f"{name} has lost its feature `{feature}`" for feature in before[name]
+                   if feature in shown.words and feature not in now[name]]
+        crate = json.loads((released / f"{name}.json").read_bytes())
+        count += len(promised.hide_others(crate, shown))
+        reduced = tree / f"{name}.json"
+        reduced.write_text(json.dumps(crate))
+        # Without --release-type, a step from 0.5 to 0.6 would allow any change.
+        done = sh([tool(), "semver-checks", "--release-type", "minor", "--baseline-rustdoc", reduced,
                    "--current-rustdoc", current / f"{name}.json"], quiet=True, check=False)
         say(done.stdout)
         if done.returncode == EXIT_CODE_OF_A_BREAK:
@@ -100,11 +96,14 @@ def compare(released: pathlib.Path, current: pathlib.Path) -> dict[str, int]:
             raise Failed(f"{TOOL} could not check {name}: see above")
     if breaks:
         raise Failed("; ".join(breaks))
-    return {"crates": len(before)}
+    return {"crates": len(PUBLIC_CRATES), "promised_items": count}
 
 
 def check(commit: str) -> dict[str, int]:
-    with locked("compat.lock"):
-        released = baseline(commit)
+    # Outside the checkout, because cargo would merge the two .cargo/config.toml files.
+    with locked("compat.lock"), tempfile.TemporaryDirectory() as temporary:
+        tree = pathlib.Path(temporary)
+        releases.extract(commit, tree)
+        released = baseline(commit, tree)
         document(ROOT, TARGET / "current")
-        return compare(released, TARGET / "current")
+        return compare(tree, released, TARGET / "current")
