@@ -3,7 +3,7 @@
 s3      librdkafka and the Java client write and read through three nodes and MinIO, while brokers and the store are killed
 azure   the same with Azurite over HTTPS, and an object in the archive tier
 jepsen  the fault harness kills, pauses, partitions and replaces three nodes whose topics are tiered
-upgrade three nodes of each release are upgraded one by one under load; from 0.4.0 on, they also go back and forward again
+upgrade three nodes of 0.5.0 are upgraded one by one under load, and go back and forward again; older ones must all stop first
 bench   reading 2 GB from MinIO beside a plain download, and from a directory beside Kafka; fails if a target is missed
 
 Without a part, all of them run. MinIO is installed with micromamba, and Azurite with npm. The data goes to TMPDIR, and takes up to 6 GB.
@@ -38,7 +38,7 @@ PARTS: dict[str, Callable[[argparse.Namespace, pathlib.Path], Figures]] = {
     "azure": lambda given, directory: {f"azure_{name}": value
                                        for name, value in stores.run(program(given.binary), directory, Azurite).items()},
     "jepsen": lambda given, directory: jepsen.run(program(given.binary), program(given.harness, "highwater-jepsen"), directory),
-    "upgrade": lambda given, directory: upgrade.run(given.released, program(given.binary), directory),
+    "upgrade": lambda given, directory: upgrade.run(given.case or list(upgrade.CASES), program(given.binary), directory),
     "bench": lambda given, directory: bench.run(program(given.binary), directory, given.scale, given.work, given.shared_cores),
 }
 
@@ -56,8 +56,7 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     parser.add_argument("--binary", type=pathlib.Path, help="a highwater program to use instead of building one")
     parser.add_argument("--harness", type=pathlib.Path, help="for jepsen: a highwater-jepsen program to use instead of building one")
-    parser.add_argument("--released", type=pathlib.Path, action="append", metavar="FILE",
-                        help="for upgrade: test only this program of a release, instead of building all; may be repeated")
+    parser.add_argument("--case", choices=upgrade.CASES, action="append", help="for upgrade: run only this case; may be repeated")
     parser.add_argument("--work", nargs="+", choices=bench.WORK, default=list(bench.WORK), help="for bench: what to measure")
     parser.add_argument("--scale", type=float, default=1, help="for bench: the size of the history and the length of a turn")
     parser.add_argument("--shared-cores", action="store_true", help="for bench: the store and the readers compete with the broker for CPU")

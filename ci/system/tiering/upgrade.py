@@ -1,9 +1,15 @@
-"""Three nodes of an earlier release are upgraded one by one, while producers write to tiered topics.
+"""Three nodes of an earlier release are upgraded.
 
-If the release allows it, they go back to it and forward again before the feature level is raised.
+In a rolling upgrade, producers write to tiered topics, and the nodes go back and forward again before the feature level is raised.
+upgrade_stopped.py has the upgrade of the clusters that are too old for that.
 """
+import itertools
+import json
 import pathlib
+import subprocess
 import tempfile
+from collections.abc import Callable
+from typing import NamedTuple
 
 from support import cargo
 from support.cache import CACHE
@@ -13,12 +19,12 @@ from support.node import eventually
 from support.protocol import Connection
 from support.run import say, sh
 from system.compatibility import releases
-from system.tiering import clients, nodes
+from system.tiering import clients, nodes, upgrade_stopped
 from system.tiering.nodes import MIB, require
 from tools.fixtures.common import force_snapshot
 
-# Earlier releases refuse a data directory on which a later release has started.
-FIRST_WITH_WAY_BACK = (0, 4, 0)
+# The last commit of 0.1.0, which is the first with feature levels.
+COMMITS = {"0.1.0": "5cb0c9f"} | releases.RELEASES
 # What a node renames when it cannot use it. It then copies the records from the others, and the cluster looks healthy again.
 QUARANTINED = ["*-damaged", "*-overruled", "*-stray", "*/gap.*.log", "*/*.damaged"]
 
@@ -40,20 +46,11 @@ def version(program: pathlib.Path) -> tuple[int, ...]:
     return tuple(int(number) for number in sh([program, "--version"], quiet=True).stdout.split()[1].split("."))
 
 
-def run(released: list[pathlib.Path] | None, binary: pathlib.Path, directory: pathlib.Path) -> dict[str, object]:
-    """Upgrades from each of `released`, or else from every release."""
-    programs = [path.resolve() for path in released] if released else [build_release(commit) for commit in releases.RELEASES.values()]
-    return {
-        "upgrade_records": sum(upgrade(program, binary, directory / str(number)) for number, program in enumerate(programs)),
-        "upgrades_undone": sum(version(program) >= FIRST_WITH_WAY_BACK for program in programs),
-    }
-
-
 class Operator:
-    """Restarts the nodes of a cluster under load. Its commands are those of `binary`, the new release."""
+    """Restarts the nodes of a cluster under load. `binary` is the new release."""
 
-    def __init__(self, binary: pathlib.Path, cluster: Cluster, store: pathlib.Path) -> None:
-        self.binary, self.cluster, self.store = binary, cluster, store
+    def __init__(self, released: pathlib.Path, binary: pathlib.Path, cluster: Cluster, store: pathlib.Path) -> None:
+        self.released, self.binary, self.cluster, self.store = released, binary, cluster, store
 
     def await_uploads(self) -> None:
         count = len(list(self.store.rglob("*.segment")))
@@ -67,12 +64,32 @@ class Operator:
         """Returns None if the command cannot tell."""
         return nodes.cli(self.binary, self.cluster.address, "cluster", "describe")["is_upgrade_unfinished"]
 
+    def can_stop(self, program: pathlib.Path, bootstrap: Member, node: Member) -> object:
+        """Returns the verdict of `cluster health --can-stop`, or None if the command has failed without one."""
+        command = nodes.command(program, bootstrap.address, "cluster", "health", "--can-stop", node.number)
+        done = subprocess.run(command, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=300)
+        if not done.stdout:
+            say(done.stderr)
+            return None
+        verdict = json.loads(done.stdout)["can_stop"]
+        require(verdict == (done.returncode == 0), f"{program} has exited with {done.returncode} after {done.stdout}")
+        return verdict
+
+    def await_verdict(self, node: Member, expected: bool) -> None:
+        """Asks each running node, with the commands of both releases, whether `node` can stop."""
+        running = [member for member in self.cluster.nodes.values() if member.is_up()]
+        for program, bootstrap in itertools.product((self.released, self.binary), running):
+            eventually(f"{program}, through node {bootstrap.number}, reports can_stop={expected} for node {node.number}",
+                       lambda program=program, bootstrap=bootstrap: self.can_stop(program, bootstrap, node) is expected, 60, 0.5)
+
     def restart(self, node: Member, program: pathlib.Path, is_crash: bool = False) -> None:
         say(f"restarting node {node.number} with {program}")
+        self.await_verdict(node, True)
         if is_crash:
             node.kill()
         else:
             node.stop()
+            self.await_verdict(next(other for other in self.cluster.nodes.values() if other is not node), False)
         node.binary = str(program)
         node.start()
         self.await_health()
@@ -81,9 +98,9 @@ class Operator:
         require(not quarantined, f"{program} has quarantined data: {quarantined}")
 
 
-def undo(operator: Operator, released: pathlib.Path, writers: list[clients.Writer]) -> None:
-    """Takes all nodes back to `released`, which must then serve what the new release has stored."""
-    cluster = operator.cluster
+def undo(operator: Operator, writers: list[clients.Writer]) -> None:
+    """Takes all nodes back to the earlier release, which must then serve what the new release has stored."""
+    cluster, released = operator.cluster, operator.released
     first, *others = cluster.nodes.values()
     new, old = (Cli(program, operator.store.parent, cluster.address) for program in (operator.binary, released))
     new.run("topics create later --partitions 1 --timeout 60")
@@ -107,13 +124,13 @@ def undo(operator: Operator, released: pathlib.Path, writers: list[clients.Write
             clients.compare(f"{writer.topic}-{partition} after the way back", numbers, writer.expected[partition][:count])
 
 
-def upgrade(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Path) -> int:
-    """Returns the number of records that the producers wrote."""
-    directory.mkdir()
+def rolling(founder: pathlib.Path, released: pathlib.Path, level: int, binary: pathlib.Path, directory: pathlib.Path) -> int:
     store = directory / "store"
     settings = {"remote.log.storage.url": f"file://{store}", "min.insync.replicas": "2", "transaction.state.log.num.partitions": "3"}
-    with nodes.cluster(released, directory / "nodes", 3, settings) as cluster:
-        operator = Operator(binary, cluster, store)
+    with nodes.cluster(founder, directory / "nodes", 3, settings) as cluster:
+        if founder != released:
+            upgrade_stopped.restart_all(cluster, released)
+        operator = Operator(released, binary, cluster, store)
         writers: list[clients.Writer] = [kind(cluster.address) for kind in (clients.Idempotent, clients.Transactional)]
         for writer in writers:
             nodes.cli(released, cluster.address, "topics", "create", writer.topic, "--partitions", writer.partitions,
@@ -127,18 +144,17 @@ def upgrade(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Pat
                 eventually("`highwater cluster` reports the unfinished upgrade", operator.is_upgrade_unfinished, 60, 0.5)
             for node in others:
                 operator.restart(node, binary)
-            if version(released) >= FIRST_WITH_WAY_BACK:
-                undo(operator, released, writers)
-                for node in cluster.nodes.values():
-                    operator.restart(node, binary)
+            undo(operator, writers)
+            for node in cluster.nodes.values():
+                operator.restart(node, binary)
+            found = upgrade_stopped.feature_level(binary, cluster)
+            require(found == level, f"the feature level is {found} before `cluster upgrade`, not {level}")
             formats = [node.data / "highwater.format" for node in cluster.nodes.values()]
-            require(all(file.read_text() == "format=4\n" for file in formats), "a node has raised its data format before the upgrade")
+            require(all(file.read_text() == f"format={level}\n" for file in formats), f"a node's data format is not {level}")
             # This succeeds also if there is no level to raise.
             nodes.cli(binary, cluster.address, "cluster", "upgrade")
             eventually("the upgrade is finished", lambda: operator.is_upgrade_unfinished() is False, 60, 0.5)
             eventually("all nodes write index files", lambda: all(file.read_text() == "format=5\n" for file in formats), 120)
-            # Only the upgrade from 0.2.0 gives an id to a store that already has objects.
-            eventually("the store has an id", lambda: list(store.glob("*/markers/store.*")))
             operator.await_uploads()
         for writer in writers:
             nodes.upload_active_segments(binary, cluster.address, writer.topic)
@@ -151,3 +167,35 @@ def upgrade(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Pat
         require(not nodes.cli(binary, cluster.address, "cluster", "health")["other_histories"], "the cluster takes itself for a copy")
         require(all(file.read_bytes() == content for file, content in released_objects.items()), "an object of the release has changed")
     return sum(len(numbers) for writer in writers for numbers in writer.expected)
+
+
+class Case(NamedTuple):
+    # Takes the binaries of `founder` and `release`, the level, the new binary and a directory. Returns the number of records written.
+    upgrade: Callable[[pathlib.Path, pathlib.Path, int, pathlib.Path, pathlib.Path], int]
+    # The release that has founded the cluster, and so has chosen its feature level.
+    founder: str
+    # The release that runs when the upgrade begins.
+    release: str
+    level: int
+
+
+CASES = {
+    "rolling-level-5": Case(rolling, "0.5.0", "0.5.0", 5),
+    "rolling-level-4": Case(rolling, "0.4.0", "0.5.0", 4),
+    "stopped-level-3": Case(upgrade_stopped.upgrade, "0.3.0", "0.5.0", 3),
+    "stopped-0.4.0": Case(upgrade_stopped.upgrade, "0.4.0", "0.4.0", 4),
+    "stopped-0.3.0": Case(upgrade_stopped.upgrade, "0.3.0", "0.3.0", 3),
+    "stopped-0.2.0": Case(upgrade_stopped.upgrade, "0.2.0", "0.2.0", 2),
+    "stopped-0.1.0": Case(upgrade_stopped.upgrade, "0.1.0", "0.1.0", 1),
+}
+
+
+def run(names: list[str], binary: pathlib.Path, directory: pathlib.Path) -> dict[str, object]:
+    records = 0
+    for name in names:
+        say(f"upgrade: {name}")
+        case = CASES[name]
+        founder, released = (build_release(COMMITS[release]) for release in (case.founder, case.release))
+        (directory / name).mkdir()
+        records += case.upgrade(founder, released, case.level, binary, directory / name)
+    return {"upgrades": len(names), "upgrade_records": records}
