@@ -49,8 +49,7 @@ impl Keys {
         }
     }
 
-    /// Reads batches that decompress to up to this size, here and in the [`Rewrite`]. Unstable.
-    #[doc(hidden)]
+    /// Reads batches that decompress to up to this size, here and in the [`Rewrite`].
     pub fn with_max_decompressed_bytes(self, max_decompressed_bytes: usize) -> Self {
         Self {
             max_decompressed_bytes,

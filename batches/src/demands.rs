@@ -75,7 +75,7 @@ pub fn meet_within(
     Ok((validated.header() != batch.header()).then(|| validated.bytes().clone()))
 }
 
-/// A batch whose records were validated. Unstable.
+/// A batch whose records were validated.
 #[derive(Debug)]
 pub struct Validated {
     /// It knows its records' timestamps and keys, and has the right max timestamp.
@@ -84,7 +84,7 @@ pub struct Validated {
     pub is_converted: bool,
 }
 
-/// Does what [`meet_within`] does. Only a conversion holds the decompressed records in memory. Unstable.
+/// Does what [`meet_within`] does. Only a conversion holds the decompressed records in memory.
 ///
 /// # Errors
 /// As [`meet_within`].

@@ -18,6 +18,5 @@ pub const UNPACKED: usize = 64 << 20;
 pub use codec::{Unpackable, pack, unpack};
 pub use committed::Committed;
 pub use demands::{Options, meet, meet_at_level, meet_with, meet_within};
-#[doc(hidden)]
 pub use demands::{Validated, validate};
 pub use records::{Header, Record, Records, Unreadable, any_compressed, batch, uncompressed};

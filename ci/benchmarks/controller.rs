@@ -3,16 +3,17 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use highwater_core::api::{Client, Origin};
-use highwater_core::live::{Body, Effect, Event, FEATURES, MetaEvent, Outbox, Request};
+use highwater_core::api::{Body, Client, Origin, Request};
+use highwater_core::metadata::FEATURES;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::broker_registration_request::{Feature, Listener};
-use highwater_core::wire::live::create_topics_request::CreatableTopic;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::broker_registration_request::{Feature, Listener};
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+use highwater_core::wire::generated::{
     BrokerHeartbeatRequest, BrokerRegistrationRequest, CreateTopicsRequest,
 };
 use highwater_core::{
-    Boot, BrokerId, Config, ConnId, MetaIndex, Node, Now, QuorumRole, ReqId, Time, TimerId, Wall,
+    Boot, BrokerId, Config, ConnId, Effect, Event, MetaEvent, MetaIndex, Node, Now, Outbox,
+    QuorumRole, ReqId, Time, TimerId, Wall,
 };
 
 const PARTITIONS_PER_BROKER: i32 = 500;

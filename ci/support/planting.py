@@ -11,8 +11,8 @@ from support.run import ROOT, listed_files
 
 # Lists what was planted. Only a copy has this file.
 PLACES = ROOT / "places.tsv"
-# Checks, tests and the adapter of the released core stay unchanged.
-SPARED = ("mutant.rs", "probe.rs", "lib.rs", "invariant/", "audit.rs", "tests", "rig.rs", "released/", "released.rs")
+# Checks and tests stay unchanged.
+SPARED = ("mutant.rs", "probe.rs", "lib.rs", "invariant/", "audit.rs", "tests", "rig.rs")
 
 
 def plant(copy: pathlib.Path, arguments: list[str], directories: list[str]) -> None:

@@ -12,7 +12,7 @@ use crate::log::{
 };
 use crate::mutant;
 use crate::read_plan::IndexPiece;
-use crate::wire::live::log_checkpoint::{
+use crate::wire::generated::log_checkpoint::{
     CheckpointAborted, CheckpointEpoch, CheckpointIndexEntry, CheckpointIndexed, CheckpointMarked,
     CheckpointOpen, CheckpointProducer, CheckpointSegment, CheckpointSequenced, LogCheckpoint,
 };

@@ -13,7 +13,7 @@ use crate::ids::{
     CallId, ConnId, Epoch, Gen, LogId, Offset, Peer, ProposalId, ReadId, ReqId, SegmentId,
 };
 use crate::log::{Aborted, Compaction, Scrub};
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::protocol::{Reply, Request};
 use crate::read_plan::ReadPlan;
 use crate::records::{Batch, Demands};
@@ -80,8 +80,8 @@ pub enum Effect {
     /// Closes a client's connection, once what was answered on it before is sent: nothing else tells a producer with
     /// `acks=0` that its request was rejected. Answered by `Lost`.
     Close(ConnId),
-    /// Something to log or to count. Never changes behaviour.
-    Note(Note),
+    /// Something to log or to count. The driver limits how often it logs a [recurring](Notice::is_recurring) one. Never changes behaviour.
+    Notice(Notice),
     /// Uses the object store. Answered by `Event::Remote`, once; a crash loses the answer.
     Remote(RemoteId, RemoteOp),
     /// Empties the log, and starts it where the checkpoint does, with its producer state. Otherwise as `Truncate` with [`Cut::Anew`].
@@ -139,15 +139,13 @@ pub enum Effect {
     /// Creates an empty object with this key in the object store, and then lists its directory. Answered by `Event::Remote`, once, as
     /// a [`RemoteOp::List`] is.
     CreateMarker(RemoteId, String),
-    /// A condition to report to the operator. It may repeat, so the driver limits how often it logs one. Never changes behaviour.
-    Notice(crate::note::Notice),
     /// Stores a finding, before any later effect changes the log that is its subject. It may repeat. Not answered.
     ///
     /// A [`Kind::RolledBack`](crate::finding::Kind) one is reported until an operator accepts the loss. A `Quarantined` one precedes the
     /// effect that quarantines its log, and stays with that directory.
     Report(alloc::boxed::Box<Finding>),
     /// Deletes these quarantined directories and stored findings, for an operator. Each is a name from the last
-    /// [`Sign::Quarantined`](crate::live::Sign), or [`LATER_METADATA`](crate::health::LATER_METADATA). The next sign shows the result.
+    /// [`Sign::Quarantined`](crate::Sign), or [`LATER_METADATA`](crate::health::LATER_METADATA). The next sign shows the result.
     Discard(Vec<Str>),
     /// As [`SegmentOp::Remove`], but renames the log's directory to a stray one, which is used again if its topic returns.
     Quarantine {

@@ -1,9 +1,31 @@
-//! The protocol of Highwater, as plain synchronous state machines over plain data.
+//! Highwater's protocol logic, as one synchronous state machine over plain data.
 //!
-//! [`Node::handle`] takes an [`Input`] and pushes [`Output`]s: it performs no I/O, reads no clock, draws no
-//! randomness. A node that is driven this way stays at the feature level and the API versions of release 0.3.0.
+//! A driver creates a [`Node`] with [`Node::start`], and passes each [`Event`] to [`Node::step`]. It then carries out the
+//! [`Effect`]s, and reports their completions as further events. The core does no I/O, reads no clock and draws no random
+//! numbers, so the broker, the simulator and the model checker all run the same code.
 //!
-//! Highwater's own broker, simulator and models drive the same `Node` through the hidden module `live`. Hidden items are unstable.
+//! ```text
+//! request, completion, due timer ── Event ──> Node::step ── Effect ──> response, append, call, proposal
+//! ```
+//!
+//! The only voter of a new cluster proposes the cluster's first command once it is the active controller:
+//!
+//! ```
+//! use highwater_core::{Boot, BrokerId, Config, Effect, Event, MetaEvent, Node, Now, QuorumRole, Time, Wall};
+//!
+//! let config = Config::new(BrokerId(1), "localhost", 9092);
+//! let boot = Boot { incarnation: [1; 16], new_cluster_id: [2; 16], directory: [3; 16], stopped_epoch: None };
+//! let mut node = Node::start(config, boot, Vec::new(), None);
+//!
+//! let now = Now { mono: Time::from_micros(0), wall: Wall(0) };
+//! let mut effects = Vec::new();
+//! for event in [MetaEvent::Restored(Default::default()), MetaEvent::Role(QuorumRole::Active { term: 1 })] {
+//!     node.step(now, Event::Meta(event), &mut effects);
+//! }
+//! assert!(effects.iter().any(|effect| matches!(effect, Effect::Propose(..))));
+//! ```
+//!
+//! This crate is internal to Highwater. Any release may change it.
 #![no_std]
 #![forbid(unsafe_code)]
 
@@ -19,7 +41,6 @@ pub mod coordinator;
 mod effect;
 mod error;
 mod event;
-#[doc(hidden)]
 pub mod finding;
 mod handlers;
 pub mod health;
@@ -27,28 +48,23 @@ mod ids;
 mod image;
 pub mod invariant;
 mod lazy_map;
-#[doc(hidden)]
-pub mod live;
+mod limit_cap;
 pub mod log;
 mod membership;
-#[doc(hidden)]
 pub mod mirror;
 mod monitoring;
 pub mod mutant;
 mod names;
 mod node;
-mod note;
+mod notice;
 mod older_releases;
-mod options;
 mod pattern;
-#[doc(hidden)]
 pub mod probe;
 mod protocol;
 mod quorum;
 mod read_plan;
 pub mod records;
 pub mod recovery;
-mod released;
 pub mod remote;
 pub mod replica;
 mod scan;
@@ -60,16 +76,52 @@ mod turn;
 pub use highwater_wire as wire;
 
 pub use config::{Advertised, Boot, Config, FlushPolicy, Setting, ValueType};
-pub use effect::{Append, Cut, SegmentOp};
+pub use effect::{Append, Cut, Effect, Outbox, SegmentOp};
 pub use error::{ErrorCode, Fault, Lack};
-pub use event::{LogEvent, Lost, Outcome};
+pub use event::{
+    CorruptRange, Event, LogEvent, Lost, MetaEvent, Outcome, QuarantinedCopy, QuarantinedLog, Sign,
+    StoredRecord,
+};
 pub use ids::{
     BrokerId, CallId, ConnId, Epoch, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId,
     ReqId, SegmentId, TXN_INDEX,
 };
 pub use node::Node;
-pub use note::{Note, Notice};
-pub use protocol::{Fetched, FetchedPartition};
+pub use notice::Notice;
+pub use protocol::{Answer, Fetched, FetchedPartition};
 pub use quorum::{QuorumMember, QuorumRole, VoterChange, VoterChangeError};
-pub use released::{Answer, Input, MetaEvent, Options, Outbox, Output, api, metadata, observe};
 pub use time::{Now, Time, TimerId, Timers, Wall};
+
+/// Kafka's APIs as a driver sees them: requests, responses, and which are served.
+pub mod api {
+    pub use crate::handlers::api_versions;
+    pub use crate::older_releases::parse_listed_records;
+    pub use crate::protocol::{
+        APIS, Api, Body, Client, Control, FetchReply, Origin, Produce, ProducePartition,
+        ProduceTopic, RecordsResponse, Reply, Request, Response, decode, decode_from, served,
+    };
+}
+
+/// The cluster's metadata: commands, and the image that they build.
+pub mod metadata {
+    pub use crate::command::{
+        Command, FEATURES, Feature, JOURNAL_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
+        MEMBERSHIP_METADATA_VERSION, METADATA_VERSION, RECOVERY_METADATA_VERSION, Record,
+        TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
+    };
+    pub use crate::image::{
+        Delta, Endpoint, Image, PartitionImage, Reassignment, Registration, RemoteLog,
+        ResourceType, STORE_ID, Topic, addresses, broker_synonym, dynamic_configs,
+        is_valid_topic_config,
+    };
+    pub use crate::remote::segment::{RemoteSegment, UploadId};
+}
+
+/// What a node shows to its operators.
+pub mod observe {
+    pub use crate::monitoring::{
+        ClusterSeen, Condition, LogSeen, OffsetSeen, PartitionSeen, ShareSeen, Status, TieredSizes,
+        ask_leader, cluster,
+    };
+    pub use crate::node::{share_offsets, uncommitted, unread_remote};
+}

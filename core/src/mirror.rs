@@ -1,4 +1,4 @@
-//! What brokers and the copier agree on about mirror topics. Unstable. `docs/internals/mirroring.md` has the design.
+//! What brokers and the copier agree on about mirror topics. `docs/internals/mirroring.md` has the design.
 
 use alloc::vec::Vec;
 

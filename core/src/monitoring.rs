@@ -11,16 +11,14 @@ use crate::mirror::NOTES_GROUP;
 use crate::protocol::{Body, Request};
 use crate::read_plan::ReadPlan;
 use crate::replica::{Partition, ReplicaTable, Role, State};
-use crate::wire::generated::ShareProgress;
-use crate::wire::live::FetchRequest;
-use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
+use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use crate::wire::generated::{FetchRequest, ShareProgress};
 use crate::wire::{Str, Uuid};
 
 pub use crate::replica::TieredSizes;
 
 /// This broker's place in the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Status {
     /// This broker believes that it is the active controller.
     pub is_controller: bool,
@@ -48,7 +46,6 @@ pub struct Status {
 
 /// The whole cluster, as this broker's metadata shows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ClusterSeen {
     /// Registered brokers that are not fenced.
     pub active_brokers: usize,
@@ -256,7 +253,6 @@ pub(crate) fn offsets(
 
 /// Where a share group is in a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ShareSeen {
     /// Its `committed` is the oldest unfinished record.
     pub at: OffsetSeen,

@@ -1,4 +1,4 @@
-//! Known bugs that a test can enable, to show that the checks can fail. A process enables at most one, with `select` or with the
+//! Known bugs that a test can enable, to show that the checks can fail. A process enables at most one, with `select_named` or with the
 //! variable `HIGHWATER_MUTANT`.
 //!
 //! Only debug builds of Highwater's own workspace contain them, and builds with `--cfg mutant`. A project that depends on this crate
@@ -20,15 +20,15 @@
 
 /// Declares the mutants once, and lists them.
 macro_rules! mutants {
-    ($(#[$attribute:meta])+ $kind:ident: $($(#[$doc:meta])+ $name:ident = $number:literal,)+) => {
-        $(#[$attribute])+
+    ($($(#[$doc:meta])+ $name:ident = $number:literal,)+) => {
+        /// A known bug.
         #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
         #[repr(u32)]
-        pub enum $kind {
+        pub enum Mutant {
             $($(#[$doc])+ $name = $number,)+
         }
 
-        impl $kind {
+        impl Mutant {
             /// Every mutant.
             pub const ALL: &[Self] = &[$(Self::$name),+];
         }
@@ -36,8 +36,6 @@ macro_rules! mutants {
 }
 
 mutants! {
-    /// A fault that history taught. Each names the entry of the catalogue of real bugs that it comes from.
-    Mutant:
     /// The canary: a produce is acknowledged before it is appended anywhere.
     AckBeforeAppend = 1,
     /// L02 (NATS JetStream #7564): acknowledged once written, before the sync.
@@ -822,12 +820,6 @@ mutants! {
     RemovalOvertakesCreate = 1102,
     /// The journal grows although the disk is almost full.
     JournalTakesLastSpace = 1103,
-}
-
-mutants! {
-    /// Further mutants. [`Mutant`] was released as an exhaustive enum, so it cannot grow.
-    #[non_exhaustive]
-    Bug:
     /// A share group expects consecutive batches from the object store, which has gaps where compaction has removed some.
     ShareStopsAtRemoteGap = 2000,
     /// A share group applies `share.auto.offset.reset` to a partition that was added to its topic.
@@ -894,19 +886,11 @@ mutants! {
     RecoverSkipsFsync = 2117,
 }
 
-impl Bug {
-    /// Returns true if this mutant is enabled. Without [`COMPILED_IN`] it is the constant `false`.
-    #[inline(always)]
-    pub fn is_enabled(self) -> bool {
-        is_number(self as u32)
-    }
-}
-
 /// True if this build contains the mutants.
 pub const COMPILED_IN: bool = cfg!(any(mutant, all(highwater_workspace, debug_assertions)));
 
 #[cfg(any(mutant, debug_assertions))]
-pub use chosen::{named, names, select, select_named};
+pub use chosen::{names, select_named};
 
 /// Which mutant is alive.
 #[cfg(any(mutant, debug_assertions))]
@@ -915,51 +899,26 @@ mod chosen {
 
     use core::sync::atomic::{AtomicU32, Ordering};
 
-    use super::{Bug, Mutant};
+    use super::Mutant;
 
     /// Nobody has chosen yet.
     const OPEN: u32 = u32::MAX;
 
     static SELECTED: AtomicU32 = AtomicU32::new(OPEN);
 
-    /// The mutant of this name.
-    pub fn named(name: &str) -> Option<Mutant> {
-        let mut all = Mutant::ALL.iter().copied();
-        all.find(|mutant| std::format!("{mutant:?}") == name)
-    }
-
-    /// Chooses the mutant that is alive, or none.
-    ///
-    /// # Panics
-    /// If a mutant is given, and the build has none ([`COMPILED_IN`](super::COMPILED_IN)).
-    pub fn select(mutant: Option<Mutant>) {
-        select_number(mutant.map_or(0, |mutant| mutant as u32));
-    }
-
-    fn all() -> impl Iterator<Item = (std::string::String, u32)> {
-        let mutants = Mutant::ALL
-            .iter()
-            .map(|one| (std::format!("{one:?}"), *one as u32));
-        mutants.chain(
-            Bug::ALL
-                .iter()
-                .map(|one| (std::format!("{one:?}"), *one as u32)),
-        )
-    }
-
-    /// Returns the name of every [`Mutant`] and [`Bug`].
+    /// Returns the name of every mutant.
     pub fn names() -> impl Iterator<Item = std::string::String> {
-        all().map(|(name, _)| name)
+        Mutant::ALL.iter().map(|mutant| std::format!("{mutant:?}"))
     }
 
-    /// Enables the [`Mutant`] or [`Bug`] of this name. Returns `None` if there is none.
+    /// Enables the mutant of this name. Returns `None` if there is none.
     ///
     /// # Panics
-    /// As [`select`].
+    /// If the build has no mutants ([`COMPILED_IN`](super::COMPILED_IN)).
     pub fn select_named(name: &str) -> Option<()> {
-        all()
-            .find(|(other, _)| other == name)
-            .map(|(_, number)| select_number(number))
+        let at = names().position(|other| other == name)?;
+        select_number(Mutant::ALL[at] as u32);
+        Some(())
     }
 
     fn select_number(number: u32) {
@@ -983,7 +942,7 @@ mod chosen {
     fn is_in_environment(mutant: u32) -> bool {
         match std::env::var("HIGHWATER_MUTANT") {
             Ok(name) => select_named(&name).expect("a mutant's name"),
-            Err(_) => select(None),
+            Err(_) => select_number(0),
         }
         is(mutant)
     }
@@ -992,13 +951,8 @@ mod chosen {
 /// Returns true if `mutant` is enabled. Without [`COMPILED_IN`] it is the constant `false`.
 #[inline(always)]
 pub fn is(mutant: Mutant) -> bool {
-    is_number(mutant as u32)
-}
-
-#[inline(always)]
-fn is_number(mutant: u32) -> bool {
     cfg_select! {
-        any(mutant, all(highwater_workspace, debug_assertions)) => chosen::is(mutant),
+        any(mutant, all(highwater_workspace, debug_assertions)) => chosen::is(mutant as u32),
         _ => {
             let _ = mutant;
             false
@@ -1006,38 +960,25 @@ fn is_number(mutant: u32) -> bool {
     }
 }
 
-/// Every mutant by its name, for [`mutant!`](crate::mutant!).
-#[doc(hidden)]
-pub mod by_name {
-    pub use super::Bug::*;
-    pub use super::Mutant::*;
-
-    #[inline(always)]
-    pub fn is_enabled(number: u32) -> bool {
-        super::is_number(number)
-    }
-}
-
-/// Overrides the rule above it while a mutant is enabled. A reader can skip the line. Unstable, for Highwater's own crates.
+/// Overrides the rule above it while a mutant is enabled. A reader can skip the line.
 ///
 /// - `mutant!(Name => variable = wrong)` shadows an immutable variable.
 /// - `mutant!(Name => statement)` runs a statement, such as `return`.
 /// - `mutant!(const expression => variable = wrong)` is for generic code, where a constant names the mutant.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! mutant {
     (const $mutant:expr => $variable:ident = $wrong:expr) => {
-        let $variable = if $crate::mutant::by_name::is_enabled($mutant as u32) { $wrong } else { $variable };
+        let $variable = if $crate::mutant::is($mutant) { $wrong } else { $variable };
     };
     ($($name:ident)|+ => $variable:ident = $wrong:expr) => {
-        let $variable = if $($crate::mutant::by_name::is_enabled($crate::mutant::by_name::$name as u32))||+ {
+        let $variable = if $($crate::mutant::is($crate::mutant::Mutant::$name))||+ {
             $wrong
         } else {
             $variable
         };
     };
     ($($name:ident)|+ => $wrong:expr) => {
-        if $($crate::mutant::by_name::is_enabled($crate::mutant::by_name::$name as u32))||+ {
+        if $($crate::mutant::is($crate::mutant::Mutant::$name))||+ {
             $wrong;
         }
     };

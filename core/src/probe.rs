@@ -1,4 +1,4 @@
-//! Names for rare branches. The simulator counts them, and injects faults just after them. Unstable.
+//! Names for rare branches. The simulator counts them, and injects faults just after them.
 //!
 //! Probes are compiled only into builds that have [mutants](crate::mutant).
 
@@ -123,7 +123,6 @@ cfg_select! {
 }
 
 /// Marks a rare branch: `probe!(Name)`, or `probe!(Name if condition)`. A reader can skip the line.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! probe {
     ($name:ident $(if $condition:expr)?) => {

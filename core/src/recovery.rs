@@ -121,8 +121,7 @@ pub fn log_start(checkpoint: Bytes) -> Option<Offset> {
     Some(Checkpoint::decode(checkpoint)?.start)
 }
 
-/// Returns the leader epoch of the record at `offset`, if the checkpoint is intact and covers it. Unstable.
-#[doc(hidden)]
+/// Returns the leader epoch of the record at `offset`, if the checkpoint is intact and covers it.
 pub fn epoch_at(checkpoint: Bytes, offset: Offset) -> Option<crate::ids::Epoch> {
     let checkpoint = Checkpoint::decode(checkpoint)?;
     let covered = checkpoint.start..checkpoint.recovery_point;

@@ -102,8 +102,7 @@ impl Store {
     }
 
     /// As [`Store::open`]. For a cloud location, `tls` may supply a `rustls::ClientConfig`. If `is_required`, an environment that
-    /// rules out its use is an error. Unstable.
-    #[doc(hidden)]
+    /// rules out its use is an error.
     pub fn open_with_tls(
         location: &Location,
         is_required: bool,

@@ -37,8 +37,7 @@ pub fn disable_all() {
     });
 }
 
-/// Stops all sites from firing for a while, or lets them fire again. Unstable.
-#[doc(hidden)]
+/// Stops all sites from firing for a while, or lets them fire again.
 pub fn set_suspended(is_suspended: bool) {
     machine::with_world(|world| {
         (world.sites.values_mut()).for_each(|site| site.is_suspended = is_suspended);

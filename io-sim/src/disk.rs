@@ -24,7 +24,6 @@ use crate::{entropy, named, number};
 
 pub use file::{File, Open};
 pub use lock::{Lock, lock};
-#[doc(hidden)]
 pub use watcher::Watcher;
 
 /// What an operation failed for that may come back by itself. The disk is as sound as before.
@@ -207,8 +206,7 @@ pub async fn exists(path: &Path) -> io::Result<bool> {
     .await
 }
 
-/// Returns numbers that tell a directory from its copy, or `None` if they are unknown or could change by themselves. Unstable.
-#[doc(hidden)]
+/// Returns numbers that tell a directory from its copy, or `None` if they are unknown or could change by themselves.
 pub fn directory_id(path: &Path) -> Option<(u64, u64)> {
     machine::here(|machine| Some((0, machine.tree.find_dir(path).ok()?)))
 }

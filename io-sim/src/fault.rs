@@ -132,8 +132,7 @@ pub fn set_preallocation(node: NodeId, is_supported: bool) {
 }
 
 /// Sets whether a full disk also fails direct writes, and those to blocks that were allocated in advance, as a copy-on-write file system
-/// can. Unstable.
-#[doc(hidden)]
+/// can.
 pub fn set_allocations_void(node: NodeId, are_void: bool) {
     machine::lock(&machine::of(node)).voids_allocations = are_void;
 }

@@ -19,7 +19,6 @@ pub mod fault;
 mod machine;
 pub mod net;
 pub mod process;
-#[doc(hidden)]
 pub mod shadow;
 pub mod store;
 pub mod task;

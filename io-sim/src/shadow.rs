@@ -1,4 +1,4 @@
-//! Shows what a power loss would leave of a disk, while its node runs on undisturbed. Unstable.
+//! Shows what a power loss would leave of a disk, while its node runs on undisturbed.
 
 use std::cell::{Cell, RefCell};
 use std::path::Path;

@@ -123,8 +123,7 @@ pub fn objects() -> BTreeMap<String, Bytes> {
     objects
 }
 
-/// Returns the setting of [`set_private`]. Unstable.
-#[doc(hidden)]
+/// Returns the setting of [`set_private`].
 pub fn is_private(node: NodeId) -> bool {
     with_bucket(|bucket| bucket.private.contains(&node))
 }
@@ -147,20 +146,17 @@ pub fn has_expired(key: &str) -> bool {
     with_bucket(|bucket| bucket.expired.iter().any(|expired| expired == key))
 }
 
-/// Returns true if the shared store never kept an object with this key. Unstable.
-#[doc(hidden)]
+/// Returns true if the shared store never kept an object with this key.
 pub fn never_kept(key: &str) -> bool {
     has_expired(key) || !was_uploaded(key)
 }
 
-/// Returns true if the shared store has ever accepted an object with this key. Unstable.
-#[doc(hidden)]
+/// Returns true if the shared store has ever accepted an object with this key.
 pub fn was_uploaded(key: &str) -> bool {
     has_expired(key) || with_bucket(|bucket| bucket.uploads.contains_key(key))
 }
 
-/// Returns true if [`set_expiring_suffix`] has deleted an object whose key ends with this. Unstable.
-#[doc(hidden)]
+/// Returns true if [`set_expiring_suffix`] has deleted an object whose key ends with this.
 pub fn has_expired_with_suffix(suffix: &str) -> bool {
     with_bucket(|bucket| {
         bucket
@@ -183,8 +179,7 @@ pub fn overwritten() -> Option<String> {
     with_bucket(|bucket| bucket.overwritten.clone())
 }
 
-/// Returns the keys that two nodes have uploaded, or one node twice within a second. Unstable.
-#[doc(hidden)]
+/// Returns the keys that two nodes have uploaded, or one node twice within a second.
 pub fn contended() -> BTreeSet<String> {
     with_bucket(|bucket| bucket.contended.clone())
 }
@@ -252,8 +247,7 @@ impl Store {
         })
     }
 
-    /// As [`Store::open`], because this store has no TLS. Unstable.
-    #[doc(hidden)]
+    /// As [`Store::open`], because this store has no TLS.
     pub fn open_with_tls(
         location: &Location,
         _is_required: bool,

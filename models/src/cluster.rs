@@ -9,21 +9,20 @@ mod quorum;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use highwater_core::api::{Client, Origin};
-use highwater_core::live::{Body, Command, Event, MetaEvent, Reply, Request};
-use highwater_core::metadata::Image;
+use highwater_core::api::{Body, Client, Origin, Reply, Request};
+use highwater_core::metadata::{Command, Image};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::CreateTopicsRequest;
-use highwater_core::wire::live::create_topics_request::{
+use highwater_core::wire::generated::CreateTopicsRequest;
+use highwater_core::wire::generated::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
 use highwater_core::{
-    BrokerId, CallId, Config, ConnId, Fault, Lack, LogEvent, Lost, MetaIndex, Peer, ReqId, TimerId,
+    BrokerId, CallId, Config, ConnId, Event, Fault, Lack, LogEvent, Lost, MetaEvent, MetaIndex,
+    Peer, ReqId, TimerId,
 };
 
 use crate::disk::PowerCut;
 use crate::links::{BROKER_HEARTBEAT, BROKER_REGISTRATION, LATE, Link, Links, conn};
-use crate::released::Surface;
 use crate::rig::Rig;
 use crate::shared::Shared;
 use quorum::Quorum;
@@ -51,16 +50,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// A cluster of these brokers and controllers, which may be the same, all of them registered.
-    pub(crate) fn live(
-        brokers: &[BrokerId],
-        controllers: &[BrokerId],
-        config: impl Fn(BrokerId) -> Config,
-    ) -> Self {
-        Self::with_surface(Surface::Live, brokers, controllers, config)
-    }
-
-    pub(crate) fn with_surface(
-        surface: Surface,
+    pub(crate) fn new(
         brokers: &[BrokerId],
         controllers: &[BrokerId],
         config: impl Fn(BrokerId) -> Config,
@@ -78,7 +68,7 @@ impl Cluster {
             spins: false,
         };
         for id in ids {
-            this.rigs.insert(id, Shared::new(Rig::member(surface)));
+            this.rigs.insert(id, Shared::new(Rig::member()));
             this.start(id);
             this.settle();
         }

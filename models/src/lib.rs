@@ -9,7 +9,6 @@ pub mod links;
 pub mod offsets;
 pub mod one_log;
 pub mod quorum;
-mod released;
 pub mod replicas;
 pub mod report;
 mod rest;
@@ -18,6 +17,5 @@ pub mod share_groups;
 pub mod shared;
 pub mod tiering;
 pub mod transactions;
-#[doc(hidden)]
 pub mod twin;
 pub mod walk;

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use highwater_core::live::{Answer, Request};
-use highwater_core::{BrokerId, CallId, ConnId, ReqId};
+use highwater_core::api::Request;
+use highwater_core::{Answer, BrokerId, CallId, ConnId, ReqId};
 
 use crate::shared::Shared;
 

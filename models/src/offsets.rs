@@ -2,14 +2,16 @@
 //! leadership of its partition and gets it back, and reads its log again each time. Is a record lost, or processed
 //! twice, against what the pattern promises?
 
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::invariant::delivery::{AT_LEAST_ONCE, AT_MOST_ONCE, Delivery, judge};
-use highwater_core::live::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::OffsetFetchRequestTopic;
-use highwater_core::wire::live::{FindCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest};
+use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestTopic;
+use highwater_core::wire::generated::{
+    FindCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest,
+};
 use highwater_core::{BrokerId, Config, ConnId, LogId, Offset, ReadId, ReqId, TimerId};
 use stateright::{Model, Property};
 

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use highwater_core::api::{Reply, Response};
 use highwater_core::invariant::history::{History, IDEMPOTENT, Value, judge};
-use highwater_core::live::{Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::records::{check_stored, read};
 use highwater_core::{BrokerId, Config, ConnId, ErrorCode, LogId, Offset, ReqId, TimerId};

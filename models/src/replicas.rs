@@ -19,7 +19,6 @@ use stateright::{Model, Property};
 
 use crate::disk::PowerCut;
 use crate::links::{ALTER_PARTITION, FETCH, Link};
-use crate::released::Surface;
 use crate::walk::Walked;
 pub use world::World;
 
@@ -254,17 +253,12 @@ impl Model for Replicas {
         let begun = |min: &usize| match self.begins {
             Begins::New => World::new(self.bounds, *min, FlushPolicy::Sync),
             Begins::Apart => World::apart(self.bounds, *min),
-            Begins::Unsynced => World::unsynced(Surface::Live, self.bounds, *min),
+            Begins::Unsynced => World::unsynced(self.bounds, *min),
             Begins::Bereft => World::bereft(self.bounds, *min),
             Begins::Governing(id) => World::governing(id, self.bounds, *min),
             Begins::Succeeding(id) => World::succeeding(id, self.bounds, *min),
         };
-        let mut states = Vec::from_iter(worlds.clone().map(begun));
-        if self.begins == Begins::Unsynced {
-            // Only below level 4 does a follower truncate committed records, instead of quarantining them.
-            states.extend(worlds.map(|min| World::unsynced(Surface::Level3, self.bounds, *min)));
-        }
-        states
+        worlds.map(begun).collect()
     }
 
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {

@@ -5,28 +5,23 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use highwater_core::api::{Client, Produce, ProducePartition, ProduceTopic};
+use highwater_core::api::{Body, Client, Produce, ProducePartition, ProduceTopic, Reply, Request};
 use highwater_core::invariant::answers::Unanswered;
-use highwater_core::live::{
-    Body, Command, Effect, Event, MetaEvent, Outbox, Record, Reply, Request,
-};
 use highwater_core::log::ReadPlan;
-use highwater_core::metadata::Image;
+use highwater_core::metadata::{Command, Image, Record};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::recovery::Recovered;
 use highwater_core::remote::{RemoteId, RemoteOp};
-use highwater_core::wire::live::create_topics_request::CreatableTopic;
-use highwater_core::wire::live::{CreateTopicsRequest, PartitionChangeRecord};
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+use highwater_core::wire::generated::{CreateTopicsRequest, PartitionChangeRecord};
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{
-    Boot, BrokerId, CallId, Config, ConnId, Cut, Fault, Gen, Lack, LogEvent, LogId, Lost,
-    MetaIndex, Node, Now, Peer, ProposalId, QuorumRole, ReadId, ReqId, SegmentOp, Time, TimerId,
-    Wall,
+    Boot, BrokerId, CallId, Config, ConnId, Cut, Effect, Event, Fault, Gen, Lack, LogEvent, LogId,
+    Lost, MetaEvent, MetaIndex, Node, Now, Outbox, Peer, ProposalId, QuorumRole, ReadId, ReqId,
+    SegmentOp, Time, TimerId, Wall,
 };
 
 use crate::disk::{LogDisk, PowerCut};
-use crate::released::Surface;
-pub use crate::released::{Outbound, produce};
 
 /// A connection of the model's own, whose replies nobody waits for.
 const SETUP: ConnId = ConnId(0);
@@ -38,15 +33,14 @@ pub struct Rig {
     pub node: Option<Node>,
     /// The metadata log of a node that is alone: a proposal is committed at once, durably.
     commands: Vec<Arc<Command>>,
-    /// `None` for a node that is alone. For one from [`Rig::of_cluster`], what it sends to others and what it proposes.
-    pub outbound: Option<Outbound>,
+    /// The node is in a cluster, which delivers its calls and commits its proposals.
+    is_member: bool,
     /// The calls of a node that is not alone.
     pub(crate) calls: Vec<(Peer, CallId, Request)>,
     /// The commands that such a node proposes.
     pub(crate) proposals: Vec<Arc<Command>>,
     /// The keys of markers in the object store that the node waits to be created.
     pub(crate) markers: Vec<(RemoteId, String)>,
-    pub(crate) surface: Surface,
     /// Disks of logs, by the names of their folders.
     disks: BTreeMap<String, LogDisk>,
     /// The folders of this run's logs.
@@ -57,8 +51,6 @@ pub struct Rig {
     pub(crate) remote: Vec<(RemoteId, RemoteOp)>,
     /// Replies that did not reach their client yet.
     pub(crate) responses: BTreeMap<ReqId, Reply>,
-    /// The same, in a rig that a public constructor has made.
-    pub replies: BTreeMap<ReqId, highwater_core::api::Reply>,
     /// Requests that the node has yet to answer.
     unanswered: Unanswered,
     /// What nothing can be written for.
@@ -101,27 +93,25 @@ pub(crate) fn produce_request(
 impl Rig {
     /// A node on an empty disk.
     pub(crate) fn standalone(config: &Config) -> Self {
-        let mut rig = Self::off(Surface::Live);
+        let mut rig = Self::off();
         rig.start(config);
         rig
     }
 
     /// An empty disk, and no node that runs on it.
-    pub(crate) fn off(surface: Surface) -> Self {
+    pub(crate) fn off() -> Self {
         Self {
             node: None,
             commands: Vec::new(),
-            outbound: None,
+            is_member: false,
             calls: Vec::new(),
             proposals: Vec::new(),
             markers: Vec::new(),
-            surface,
             responses: BTreeMap::new(),
             disks: BTreeMap::new(),
             folders: BTreeMap::new(),
             reads: BTreeMap::new(),
             remote: Vec::new(),
-            replies: BTreeMap::new(),
             unanswered: Unanswered::default(),
             lack: None,
             boots: 0,
@@ -133,10 +123,10 @@ impl Rig {
     }
 
     /// A node of a cluster, which others bring into contact with one another.
-    pub(crate) fn member(surface: Surface) -> Self {
+    pub(crate) fn member() -> Self {
         Self {
-            outbound: Some(Outbound::default()),
-            ..Self::off(surface)
+            is_member: true,
+            ..Self::off()
         }
     }
 
@@ -186,12 +176,7 @@ impl Rig {
             directory: self.directory(config.broker),
             stopped_epoch: None,
         };
-        self.node = Some(match self.surface {
-            Surface::Live => Node::start(config.clone(), boot, Vec::new(), None),
-            Surface::Level3 | Surface::Released | Surface::ReleasedCluster => {
-                Node::new(config.clone(), boot)
-            }
-        });
+        self.node = Some(Node::start(config.clone(), boot, Vec::new(), None));
         self.tell(Event::Meta(MetaEvent::Restored(image)));
         self.tell(Event::Meta(MetaEvent::Role(role)));
     }
@@ -209,7 +194,6 @@ impl Rig {
     /// A connection breaks: replies on their way to it are lost.
     pub fn lose(&mut self, conn: ConnId) {
         self.responses.retain(|id, _| id.conn != conn);
-        self.replies.retain(|id, _| id.conn != conn);
         self.tell(Event::Lost(Lost::Connection(conn)));
     }
 
@@ -380,7 +364,6 @@ impl Rig {
         self.reads.clear();
         self.remote.clear();
         self.responses.clear();
-        self.replies.clear();
         self.markers.clear();
         self.unanswered = Unanswered::default();
         self.lack = None;
@@ -425,7 +408,6 @@ impl Rig {
             self.broken = true;
         } else {
             self.carry_out(out);
-            self.publish();
         }
     }
 
@@ -469,9 +451,7 @@ impl Rig {
                     let start = highwater_core::recovery::log_start(checkpoint.clone());
                     if let Some(disk) = self.disk_mut(log) {
                         disk.trim(checkpoint, &gone);
-                        if self.surface == Surface::Live {
-                            self.tell(Event::TrimEnded(log, start));
-                        }
+                        self.tell(Event::TrimEnded(log, start));
                     }
                 }
                 Effect::Segment(log, SegmentOp::Compact(plan)) => {
@@ -513,13 +493,13 @@ impl Rig {
                     let batches = self.read_plan(scan.plan.clone());
                     self.tell(Event::Scanned(read, scan.result_of(batches, Vec::new())));
                 }
-                Effect::Propose(_, command) => match self.outbound {
-                    Some(_) => self.proposals.push(Arc::new(command)),
-                    None => self.commit(command),
+                Effect::Propose(_, command) => match self.is_member {
+                    true => self.proposals.push(Arc::new(command)),
+                    false => self.commit(command),
                 },
-                Effect::Call(peer, id, request) => match self.outbound {
-                    Some(_) => self.calls.push((peer, id, request)),
-                    None => unreachable!("a node that is alone calls nobody"),
+                Effect::Call(peer, id, request) => match self.is_member {
+                    true => self.calls.push((peer, id, request)),
+                    false => unreachable!("a node that is alone calls nobody"),
                 },
                 Effect::Truncate {
                     log,
@@ -556,7 +536,6 @@ impl Rig {
                 }
                 // A segment's file comes into being with its first batch.
                 Effect::Segment(_, SegmentOp::Roll(_) | SegmentOp::Hurry | SegmentOp::Scrub(_))
-                | Effect::Note(_)
                 | Effect::Notice(_)
                 | Effect::KeepSegments(..)
                 | Effect::Report(_)

@@ -3,24 +3,23 @@
 //!
 //! Two brokers have replicated two records, each in its own segment, when tiering is enabled. A third node is the controller.
 
-#[doc(hidden)]
 pub mod store_faults;
 
 use std::collections::BTreeSet;
 
-use highwater_core::live::Body;
+use highwater_core::api::Body;
 use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::records::check_stored;
 use highwater_core::remote::{
     Cause, ObjectWriter, RemoteDone, RemoteError, RemoteOp, RemoteResult,
 };
-use highwater_core::wire::live::delete_records_request::{
+use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::{DeleteRecordsRequest, IncrementalAlterConfigsRequest};
+use highwater_core::wire::generated::{DeleteRecordsRequest, IncrementalAlterConfigsRequest};
 use highwater_core::{BrokerId, Config, ConnId, Offset, ReqId, TimerId};
 use stateright::{Model, Property};
 
@@ -28,7 +27,7 @@ use crate::cluster::Cluster;
 use crate::links::Link;
 use crate::rig::{Rig, produce_request};
 use crate::walk::Walked;
-use highwater_core::live::Event;
+use highwater_core::Event;
 use highwater_core::remote::RemoteId;
 
 const TOPIC: &str = "t";
@@ -96,7 +95,7 @@ impl World {
             has_remote_storage: true,
             ..Config::new(id, "h", 1)
         };
-        let mut cluster = Cluster::live(&BROKERS, &[CONTROLLER], config);
+        let mut cluster = Cluster::new(&BROKERS, &[CONTROLLER], config);
         cluster.create_topic(TOPIC, &BROKERS);
         let mut this = Self {
             cluster,

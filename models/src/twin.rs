@@ -1,12 +1,11 @@
-//! Does a copy of a broker's data directory, which starts on another machine, leave the running broker its id? Unstable.
+//! Does a copy of a broker's data directory, which starts on another machine, leave the running broker its id?
 //!
 //! The copy talks only to the controller, on a connection of its own.
 
 use std::sync::Arc;
 
-use highwater_core::api::{Client, Origin};
-use highwater_core::live::{Answer, Event, Reply, Request};
-use highwater_core::{BrokerId, Config, ConnId, QuorumRole, ReqId, TimerId};
+use highwater_core::api::{Client, Origin, Reply, Request};
+use highwater_core::{Answer, BrokerId, Config, ConnId, Event, QuorumRole, ReqId, TimerId};
 use stateright::{Model, Property};
 
 use crate::cluster::Cluster;
@@ -76,7 +75,7 @@ fn config(id: BrokerId, host: &str) -> Config {
 
 impl World {
     fn new(bounds: Twin) -> Self {
-        let cluster = Cluster::live(&[BROKER], &[CONTROLLER], |id| config(id, "h"));
+        let cluster = Cluster::new(&[BROKER], &[CONTROLLER], |id| config(id, "h"));
         let mut twin = cluster.rig(BROKER).clone();
         twin.crash(PowerCut::default());
         let role = QuorumRole::Follows {

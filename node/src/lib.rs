@@ -5,7 +5,6 @@
 mod config;
 mod embedded;
 // Only for the `highwater` binary. It has hyper's types, and is not part of this crate's API.
-#[doc(hidden)]
 pub mod http;
 mod io;
 mod monitoring;
@@ -22,9 +21,8 @@ mod testing;
 mod tiering;
 mod transport;
 
-/// What the simulator needs to check a node's promises against its disk. Unstable.
+/// What the simulator needs to check a node's promises against its disk.
 #[cfg(simulated)]
-#[doc(hidden)]
 pub mod audit {
     pub use crate::quorum::audit::MetadataLog;
     pub use crate::storage::audit::recover_logs;

@@ -140,7 +140,7 @@ async fn run_node(
         settings.metadata_batch_stores,
     )
     .await?;
-    if !settings.config.may_found_cluster() {
+    if !settings.config.may_found_cluster {
         quorum.forbid_founding()?;
     }
     // Nodes have their own threads, so that no heartbeat waits behind clients' handshakes and responses.
@@ -183,7 +183,7 @@ async fn run_node(
     let remote = Remote::new(
         store.clone(),
         &settings.remote,
-        settings.config.max_decompressed_batch_bytes(),
+        settings.config.max_decompressed_batch_bytes,
         Sender::new(&events, Event::Tiering),
     );
     remote.check(settings.config.broker);
@@ -212,7 +212,7 @@ async fn run_node(
         peer_threads,
     );
     let must_listen =
-        quorum.would_found() && settings.config.cluster_id().is_some() && brokers_bound.is_some();
+        quorum.would_found() && settings.config.cluster_id.is_some() && brokers_bound.is_some();
     let mut meet = std::pin::pin!(meet(brokers_bound, doors.clone(), arrivals));
     if must_listen {
         tokio::select! {

@@ -89,8 +89,7 @@ impl<'a> Keys<'a> {
         Self { pairs, prefixes }
     }
 
-    /// Only the keys with this prefix. Unstable.
-    #[doc(hidden)]
+    /// Only the keys with this prefix.
     pub fn with_prefix(pairs: &'a BTreeMap<String, String>, prefix: &str) -> Self {
         let prefixes = vec![prefix.to_owned()];
         Self { pairs, prefixes }

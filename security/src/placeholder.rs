@@ -9,7 +9,6 @@
 
 /// The text between `${` and the next `}`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Placeholder<'a> {
     /// The text.
     pub name: &'a str,
@@ -17,7 +16,6 @@ pub struct Placeholder<'a> {
 
 /// A placeholder for a config provider: `${PROVIDER:KEY}` or `${PROVIDER:PATH:KEY}` (KIP-297).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Reference<'a> {
     /// A name in `config.providers`.
     pub provider: &'a str,

@@ -43,7 +43,6 @@ impl Tls {
         match self.0 {}
     }
 
-    #[doc(hidden)]
     pub fn client_config(&self) -> Option<Box<dyn std::any::Any>> {
         match self.0 {}
     }
@@ -102,7 +101,6 @@ impl Validator {
         match self.0 {}
     }
 
-    #[doc(hidden)]
     pub fn lacks_key_for(&self, _: &[u8]) -> bool {
         match self.0 {}
     }

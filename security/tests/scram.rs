@@ -20,7 +20,7 @@ fn logs_in(password: &str, final_nonce: fn(&str) -> String) -> bool {
         )
     };
     let mut security = Security::default();
-    security.apply(&derive("right").1.record(&"alice".into(), MECHANISM));
+    security.apply_record(&derive("right").1.to_record(&"alice".into(), MECHANISM));
     let pairs = BTreeMap::from([(
         "sasl.enabled.mechanisms".to_owned(),
         MECHANISM.name().to_owned(),
@@ -74,7 +74,7 @@ fn the_final_nonce_must_be_the_servers() {
 fn every_node_gives_an_unknown_user_the_same_salt_in_the_form_of_a_real_one() {
     let mut security = Security::default();
     let credential = ScramCredential::derive(MECHANISM, b"key", b"1x2y3z4k5l6m7n8o9p0qrstuv", 8192);
-    security.apply(&credential.record(&"alice".into(), MECHANISM));
+    security.apply_record(&credential.to_record(&"alice".into(), MECHANISM));
     let pairs = BTreeMap::from([(
         "sasl.enabled.mechanisms".to_owned(),
         MECHANISM.name().to_owned(),

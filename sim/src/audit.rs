@@ -16,8 +16,7 @@ use std::collections::BTreeMap;
 
 use highwater::audit::Step;
 use highwater_core::invariant::history::Violation;
-use highwater_core::live::Effect;
-use highwater_core::{BrokerId, Cut, Node};
+use highwater_core::{BrokerId, Cut, Effect, Node};
 use highwater_io_sim::shadow::{self, Change};
 use madsim::task::NodeId;
 

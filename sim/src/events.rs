@@ -11,7 +11,7 @@ use std::time::Duration;
 use highwater::NodeEvent;
 use highwater_core::invariant::history::Violation;
 use highwater_core::wire::Uuid;
-use highwater_core::{Epoch, Fault, Note};
+use highwater_core::{Epoch, Fault, Notice};
 use highwater_io_sim::clock;
 use highwater_raft::Newcomer;
 use madsim::task::NodeId;
@@ -169,32 +169,32 @@ impl Kind {
         })
     }
 
-    fn of_note(note: &Note) -> Option<Self> {
+    fn of_note(note: &Notice) -> Option<Self> {
         Some(match note {
-            Note::LeaderStarted { .. } => Self::LeaderStarted,
-            Note::LogTruncated { .. } => Self::LogTruncated,
-            Note::LogOpened { cut_bytes: 0, .. } => Self::LogOpened,
-            Note::LogOpened { .. } => Self::LogTailTruncated,
-            Note::Registered { .. } => Self::BrokerRegistered,
-            Note::BrokerFenced { .. } => Self::BrokerFenced,
-            Note::LogFailed { fault, .. } => match fault {
+            Notice::LeaderStarted { .. } => Self::LeaderStarted,
+            Notice::LogTruncated { .. } => Self::LogTruncated,
+            Notice::LogOpened { cut_bytes: 0, .. } => Self::LogOpened,
+            Notice::LogOpened { .. } => Self::LogTailTruncated,
+            Notice::Registered { .. } => Self::BrokerRegistered,
+            Notice::BrokerFenced { .. } => Self::BrokerFenced,
+            Notice::LogFailed { fault, .. } => match fault {
                 Fault::Io => Self::LogIoFailed,
                 Fault::Damaged { .. } | Fault::Ahead { .. } => Self::LogCorrupt,
                 Fault::Rotten => Self::CorruptReplicaOffline,
                 Fault::Diverged { .. } | Fault::Overruled { .. } => return None,
             },
-            Note::LogRefilled { .. } => Self::LogRereplicating,
-            Note::LogSuspended { .. } => Self::LogSuspended,
-            Note::LogResumed { .. } => Self::LogResumed,
-            Note::DiskHangs { .. } => Self::FsyncStalled,
-            Note::DiskGoesOn => Self::FsyncResumed,
-            Note::CoordinatorLoads { .. } => Self::CoordinatorLoading,
-            Note::ReplicaRemoved { .. } => Self::ReplicaRemoved,
-            Note::Reassigned { is_done: true, .. } => Self::Reassigned,
-            Note::SegmentUploaded { .. } => Self::SegmentUploaded,
-            Note::RemoteFetched { .. } => Self::RemoteRead,
-            Note::RestartedAtRemoteEnd { .. } => Self::RestartedFromStore,
-            Note::LogShorter { .. } => Self::LeaderLogShorter,
+            Notice::LogRefilled { .. } => Self::LogRereplicating,
+            Notice::LogSuspended { .. } => Self::LogSuspended,
+            Notice::LogResumed { .. } => Self::LogResumed,
+            Notice::DiskHangs { .. } => Self::FsyncStalled,
+            Notice::DiskGoesOn => Self::FsyncResumed,
+            Notice::CoordinatorLoads { .. } => Self::CoordinatorLoading,
+            Notice::ReplicaRemoved { .. } => Self::ReplicaRemoved,
+            Notice::Reassigned { is_done: true, .. } => Self::Reassigned,
+            Notice::SegmentUploaded { .. } => Self::SegmentUploaded,
+            Notice::RemoteFetched { .. } => Self::RemoteRead,
+            Notice::RestartedAtRemoteEnd { .. } => Self::RestartedFromStore,
+            Notice::LogShorter { .. } => Self::LeaderLogShorter,
             _ => return None,
         })
     }
@@ -397,8 +397,8 @@ impl Observed {
         }
         match event {
             NodeEvent::Core(
-                Note::DataLost { .. }
-                | Note::LogFailed {
+                Notice::DataLost { .. }
+                | Notice::LogFailed {
                     fault: Fault::Diverged { .. },
                     ..
                 },
@@ -412,7 +412,7 @@ impl Observed {
             {
                 self.data_loss = Some(format!("{node}: {event:?}"));
             }
-            NodeEvent::Core(Note::LeaderStarted {
+            NodeEvent::Core(Notice::LeaderStarted {
                 topic_id,
                 folder,
                 epoch,
@@ -420,16 +420,16 @@ impl Observed {
             }) => {
                 self.on_leader(node, *topic_id, folder, *epoch);
             }
-            NodeEvent::Core(Note::CoordinatorLoads { folder }) => {
+            NodeEvent::Core(Notice::CoordinatorLoads { folder }) => {
                 self.loads.insert(folder.clone(), clock::mono());
             }
             // A suspended log stops its coordinator, which confirms every heartbeat until it has loaded again.
-            NodeEvent::Core(Note::LogSuspended { folder, .. })
+            NodeEvent::Core(Notice::LogSuspended { folder, .. })
                 if self.latest_leader(folder) == Some(node) =>
             {
                 self.loads.remove(folder);
             }
-            NodeEvent::Core(Note::LogTruncated { from, to, .. }) => {
+            NodeEvent::Core(Notice::LogTruncated { from, to, .. }) => {
                 self.truncations.0 += 1;
                 self.truncations.1 += from.abs_diff(*to);
             }
@@ -516,7 +516,7 @@ mod tests {
             world.runs_on("node".to_owned(), node);
             let folder = "__consumer_offsets-0".to_owned();
             OBSERVED.with_borrow_mut(|all| all.on_leader(node, Uuid::ZERO, &folder, 1));
-            let load = Note::CoordinatorLoads { folder };
+            let load = Notice::CoordinatorLoads { folder };
             let mut times = Vec::new();
             for _ in 0..2 {
                 OBSERVED.with_borrow_mut(|all| all.record(node, NodeEvent::Core(&load)));
@@ -538,7 +538,7 @@ mod tests {
                 assert_eq!(world.violation().is_some(), is_wrong);
             }
 
-            let suspended = Note::LogSuspended {
+            let suspended = Notice::LogSuspended {
                 log: highwater_core::LogId(0),
                 folder: "__consumer_offsets-0".to_owned(),
                 lack: highwater_core::Lack::Descriptors,
@@ -550,7 +550,7 @@ mod tests {
 
     #[test]
     fn two_leaders_in_one_epoch_are_a_violation() {
-        let notes = [1, 2].map(|epoch| Note::LeaderStarted {
+        let notes = [1, 2].map(|epoch| Notice::LeaderStarted {
             topic_id: Uuid::ZERO,
             folder: "t-0".to_owned(),
             epoch,
@@ -563,7 +563,7 @@ mod tests {
 
     #[test]
     fn every_report_of_lost_data_is_a_violation() {
-        let diverged = Note::LogFailed {
+        let diverged = Notice::LogFailed {
             log: LogId(0),
             folder: "t-0".to_owned(),
             fault: Fault::Diverged {
@@ -572,7 +572,7 @@ mod tests {
                 hw: 5,
             },
         };
-        let disk_lost = Note::DataLost {
+        let disk_lost = Notice::DataLost {
             broker: BrokerId(1),
         };
         let corrupt = NodeEvent::BatchCorrupt {

@@ -16,7 +16,7 @@ use highwater_client::{Client, Config, Whom};
 use highwater_core::FlushPolicy;
 use highwater_core::finding::{Cause, Kind};
 use highwater_core::records::Header;
-use highwater_core::wire::live::DiscardFindingsRequest;
+use highwater_core::wire::generated::DiscardFindingsRequest;
 use highwater_io_sim::task;
 use madsim::runtime::NodeHandle;
 

@@ -1,8 +1,7 @@
 //! `highwater cluster upgrade`.
 
 use highwater_client::{Client, Whom};
-use highwater_core::live::LATEST_METADATA_VERSION;
-use highwater_core::metadata::METADATA_VERSION;
+use highwater_core::metadata::{LATEST_METADATA_VERSION, METADATA_VERSION};
 use highwater_core::wire::generated::UpdateFeaturesRequest;
 use highwater_core::wire::generated::update_features_request::FeatureUpdateKey;
 use serde_json::json;

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use highwater_client::Whom;
-use highwater_core::wire::live::apis::APIS;
+use highwater_core::wire::generated::apis::APIS;
 
 use super::{Connection, TIMEOUT_SECONDS};
 use crate::ops::brokers::{self, api_versions_request};

@@ -5,7 +5,7 @@ mod destination;
 use highwater_client::backup::access;
 use highwater_client::mirror::{Cluster, Edge, Mirror};
 use highwater_client::{Whom, mirror_retry};
-use highwater_core::live::is_valid_topic_config;
+use highwater_core::metadata::is_valid_topic_config;
 use highwater_core::wire::generated::DescribeUserScramCredentialsRequest;
 use serde_json::{Value, json};
 

@@ -7,7 +7,7 @@ use highwater_client::health::describe_findings;
 use highwater_client::{Client, Error, Whom};
 use highwater_core::finding::Kind;
 use highwater_core::health::{LATER_METADATA, ROLLED_BACK};
-use highwater_core::wire::live::{DescribeFindingsResponse, DiscardFindingsRequest};
+use highwater_core::wire::generated::{DescribeFindingsResponse, DiscardFindingsRequest};
 
 use crate::out::Failure;
 

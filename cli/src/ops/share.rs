@@ -4,15 +4,15 @@ pub(crate) use highwater_client::admin::groups::{Offsets, share_offsets as offse
 use highwater_client::{Client, Committed, Error, Verdict, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::Str;
-use highwater_core::wire::live::alter_share_group_offsets_request::{
+use highwater_core::wire::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
-use highwater_core::wire::live::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
-use highwater_core::wire::live::describe_share_group_offsets_request::{
+use highwater_core::wire::generated::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
+use highwater_core::wire::generated::describe_share_group_offsets_request::{
     DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
 };
-use highwater_core::wire::live::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
+use highwater_core::wire::generated::{
     AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest,
     DescribeShareGroupOffsetsRequest, ShareGroupDescribeRequest,
 };

@@ -165,11 +165,13 @@ async fn abort_hanging(
             topics: vec![WritableTxnMarkerTopic {
                 name: topic.into(),
                 partition_indexes: vec![partition],
+                ..Default::default()
             }],
             // It is -1 if no marker has been written for this producer yet.
             coordinator_epoch: producer.coordinator_epoch.max(0),
             ..WritableTxnMarker::default()
         }],
+        ..Default::default()
     };
     let what = format!("cannot abort the transaction in {topic}-{partition}");
     let asked = client.ask(

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::wire::generated::ListGroupsRequest;
+use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use highwater_core::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
 use highwater_core::wire::generated::list_groups_response::ListedGroup;
-use highwater_core::wire::live::DescribeShareGroupOffsetsRequest;
-use highwater_core::wire::live::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
-use highwater_core::wire::live::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
+use highwater_core::wire::generated::{DescribeShareGroupOffsetsRequest, ListGroupsRequest};
 
 use crate::{Client, Error, Whom};
 

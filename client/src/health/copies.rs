@@ -7,10 +7,10 @@ use std::time::Duration;
 use highwater_core::finding::{Cause, Finding, Kind};
 use highwater_core::records::Header;
 use highwater_core::wire::generated::OffsetForLeaderEpochRequest;
+use highwater_core::wire::generated::describe_findings_response::{DescribedCopy, ExpectedRecord};
 use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use highwater_core::wire::live::describe_findings_response::{DescribedCopy, ExpectedRecord};
 use highwater_core::{ErrorCode, Offset};
 
 use super::{Found, Health, Observed};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::Offset;
-use highwater_core::wire::live::describe_findings_response::ExpectedMarker;
+use highwater_core::wire::generated::describe_findings_response::ExpectedMarker;
 
 use super::epochs::{self, PartitionEpoch};
 use crate::admin::topics;

@@ -6,13 +6,12 @@ use highwater_core::health::{
     QUARANTINED_REPLICAS, ROLLED_BACK, STORE, UNRECOVERED,
 };
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
-use highwater_core::wire::live::DescribeFindingsResponse;
-use highwater_core::wire::live::describe_findings_response::{
+use highwater_core::wire::generated::describe_findings_response::{
     BrokerDefault, BrokerFinding, DescribedCopy, ExpectedMarker, ExpectedRecord, LastCommit,
     PendingOffset,
 };
+use highwater_core::wire::generated::{DescribeConfigsRequest, DescribeFindingsResponse};
 
 use crate::admin::brokers::BROKER_RESOURCE;
 use crate::{Client, Error, Whom};

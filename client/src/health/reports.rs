@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_core::finding::{Cause, Finding, Kind};
-use highwater_core::wire::live::{DescribeFindingsRequest, DescribeFindingsResponse};
+use highwater_core::wire::generated::{DescribeFindingsRequest, DescribeFindingsResponse};
 
 use super::{Found, older};
 use crate::admin::Warn;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_core::ErrorCode;
-use highwater_core::live::is_valid_topic_config;
+use highwater_core::metadata::is_valid_topic_config;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::create_topics_request::{

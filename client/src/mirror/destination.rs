@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use highwater_core::mirror::source_epoch;
-use highwater_core::wire::live::MirrorAppendRequest;
-use highwater_core::wire::live::mirror_append_request::MirrorAppendPartition;
-use highwater_core::wire::live::mirror_append_response::MirroredPartition;
+use highwater_core::wire::generated::MirrorAppendRequest;
+use highwater_core::wire::generated::mirror_append_request::MirrorAppendPartition;
+use highwater_core::wire::generated::mirror_append_response::MirroredPartition;
 use highwater_core::{ErrorCode, Offset};
 
 use super::cluster::{Cluster, Named, Offsets, Place, Results, Row};

@@ -6,10 +6,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::live::Command;
-use highwater_core::metadata::Image;
-use highwater_core::wire::live::raft_membership::{RaftMember, RaftVoterSet};
-use highwater_core::wire::live::{RaftEntry, RaftMembership, RaftSnapshot};
+use highwater_core::metadata::{Command, Image};
+use highwater_core::wire::generated::raft_membership::{RaftMember, RaftVoterSet};
+use highwater_core::wire::generated::{RaftEntry, RaftMembership, RaftSnapshot};
 use highwater_core::wire::{Message, Reader, WireError, Writer};
 use openraft::EntryPayload;
 

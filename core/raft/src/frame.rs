@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::records::crc;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     RaftAppendRequest, RaftAppendResponse, RaftIntroduction, RaftRoute, RaftSnapshotRequest,
     RaftSnapshotResponse, RaftStandRequest, RaftVoteRequest, RaftVoteResponse,
 };

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use highwater_core::wire::WireError;
-use highwater_core::wire::live::RaftHistory;
-use highwater_core::wire::live::raft_history::RaftTerm;
+use highwater_core::wire::generated::RaftHistory;
+use highwater_core::wire::generated::raft_history::RaftTerm;
 
 use crate::codec::{self, Malformed};
 use crate::types::LogId;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use highwater_core::BrokerId;
 use highwater_core::wire::WireError;
-use highwater_core::wire::live::{RaftJoinRequest, RaftJoinResponse};
+use highwater_core::wire::generated::{RaftJoinRequest, RaftJoinResponse};
 
 use crate::codec::{self, Malformed};
 use crate::config::{Identity, RaftConfig};

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     RaftForkRecord, RaftPromiseRecord, RaftPurgeRecord, RaftTruncateRecord, RaftVoteRecord,
 };
 use highwater_core::wire::{Reader, Uuid, WireError, Writer};
-use highwater_core::{BrokerId, live, mutant};
+use highwater_core::{BrokerId, metadata, mutant};
 use openraft::EntryPayload;
 
 use crate::codec::{self, Malformed, Snapshot};
@@ -243,13 +243,13 @@ impl Saved {
             commands.flat_map(|command| command.records.iter().map(|record| (command.term, record)))
         {
             match (record, founded) {
-                (live::Record::Cluster(cluster), None) => {
+                (metadata::Record::Cluster(cluster), None) => {
                     founded = Some((cluster.cluster_id, term))
                 }
                 // One of the two commands was stale, and only applying the log tells which.
-                (live::Record::Cluster(_), Some(_)) => return None,
+                (metadata::Record::Cluster(_), Some(_)) => return None,
                 (_, Some((_, since))) => {
-                    is_proven |= term > since || matches!(record, live::Record::Topic(_))
+                    is_proven |= term > since || matches!(record, metadata::Record::Topic(_))
                 }
                 (_, None) => {}
             }

@@ -22,7 +22,6 @@ mod peer;
 mod promise;
 mod reconfigure;
 mod recover;
-mod released;
 mod repeats;
 mod routes;
 mod runtime;
@@ -31,19 +30,11 @@ mod storage;
 mod succession;
 mod types;
 
+pub use audit::{Audit, Commitment};
 pub use codec::Malformed;
-pub use config::{Identity, RaftConfig};
+pub use config::{Identity, RaftConfig, Start};
 pub use frame::is_from_member;
 pub use join::JoinRefusal;
 pub use journal::Saved;
-pub use output::{Newcomer, StoreFailed, Ticket};
+pub use output::{Effect, Event, Newcomer, StoreFailed, Ticket};
 pub use peer::RaftPeer;
-pub use released::{Input, Output};
-
-/// What Highwater's own drivers use with `RaftPeer::start` and `RaftPeer::step`. Unstable, as `highwater_core::live` is.
-#[doc(hidden)]
-pub mod live {
-    pub use crate::audit::{Audit, Commitment};
-    pub use crate::config::Start;
-    pub use crate::output::{Effect, Event};
-}

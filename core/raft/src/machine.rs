@@ -6,9 +6,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt as _};
-use highwater_core::live::{MetaEvent, TAGGED_FIELDS_METADATA_VERSION};
-use highwater_core::metadata::{Image, MEMBERSHIP_METADATA_VERSION};
-use highwater_core::{MetaIndex, Outcome, mutant};
+use highwater_core::metadata::{
+    Image, MEMBERSHIP_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION,
+};
+use highwater_core::{MetaEvent, MetaIndex, Outcome, mutant};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, alias};
 

@@ -5,8 +5,8 @@ use std::fmt;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use highwater_core::live::{Command, MetaEvent};
-use highwater_core::{BrokerId, ProposalId, VoterChange};
+use highwater_core::metadata::Command;
+use highwater_core::{BrokerId, MetaEvent, ProposalId, VoterChange};
 
 use crate::codec::Malformed;
 use crate::join::JoinRefusal;

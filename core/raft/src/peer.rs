@@ -10,9 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Command, MetaEvent};
-use highwater_core::metadata::Image;
-use highwater_core::{BrokerId, Outcome, ProposalId, QuorumMember, QuorumRole, Time, mutant};
+use highwater_core::metadata::{Command, Image};
+use highwater_core::{
+    BrokerId, MetaEvent, Outcome, ProposalId, QuorumMember, QuorumRole, Time, mutant,
+};
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::ClientWriteError;
@@ -103,7 +104,6 @@ impl RaftPeer {
     /// Starts from what the journal held: the first news is the image of its snapshot, or an empty one. An empty journal
     /// founds the cluster: every voter may do so at the same time, as all write the same first entry. But it promises nothing
     /// before it has heard from the others whether there was another journal before.
-    #[doc(hidden)]
     pub fn start(
         config: RaftConfig,
         saved: Saved,
@@ -126,7 +126,6 @@ impl RaftPeer {
     }
 
     /// Takes one input to its end. After [`Effect::Failed`], nothing has an effect any more.
-    #[doc(hidden)]
     pub fn step(&mut self, now: Time, event: Event, out: &mut Vec<Effect>) {
         let Some(running) = &mut self.running else {
             return;

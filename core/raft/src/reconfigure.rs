@@ -12,8 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use highwater_core::live::MetaEvent;
-use highwater_core::{BrokerId, ProposalId, VoterChange, VoterChangeError, mutant};
+use highwater_core::{BrokerId, MetaEvent, ProposalId, VoterChange, VoterChangeError, mutant};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{ChangeMembers, EntryPayload, Raft};
 

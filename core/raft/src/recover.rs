@@ -20,14 +20,12 @@ impl Saved {
         self.last().map(|last| (last.leader_id.term, last.index))
     }
 
-    /// Returns the node that has proved that this history went back in time. Unstable.
-    #[doc(hidden)]
+    /// Returns the node that has proved that this history went back in time.
     pub fn fork_witness(&self) -> Option<BrokerId> {
         self.fork_witness
     }
 
-    /// Returns when the leader of the last entry was elected, by its clock. Unstable.
-    #[doc(hidden)]
+    /// Returns when the leader of the last entry was elected, by its clock.
     pub fn last_election_ms(&self) -> Option<i64> {
         Some(self.stamps.get(&self.last()?.leader_id.term)?.elected_ms)
     }

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use highwater_core::BrokerId;
-use highwater_core::live::Command;
+use highwater_core::metadata::Command;
 use openraft::impls::{BoxedErrorSource, InlineBatch, OneshotResponder, leader_id_std};
 use openraft::vote::RaftLeaderId;
 use openraft::{EntryPayload, RaftTypeConfig, alias};

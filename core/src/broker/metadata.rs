@@ -11,7 +11,7 @@ use crate::event::Sign;
 use crate::ids::{MetaIndex, ProposalId, ReqId};
 use crate::image::{Delta, Image};
 use crate::names::folder;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::protocol::Response;
 use crate::quorum::{QuorumMember, QuorumRole};
 use crate::replica::Removal;
@@ -105,7 +105,7 @@ impl Broker {
             }
         } else {
             turn.missed(&Until::Proposal(id), ErrorCode::NotController);
-            turn.note_news(Note::CommandRefused { proposal: id });
+            turn.note_news(Notice::CommandRefused { proposal: id });
         }
         self.on_topics(turn);
     }
@@ -120,7 +120,7 @@ impl Broker {
             on_broker(turn, id);
             watch_broker(turn, id);
             self.gone.on_broker(turn, id);
-            turn.note_news(Note::BrokerStateChanged {
+            turn.note_news(Notice::BrokerStateChanged {
                 broker: id,
                 is_fenced: !turn.image.is_alive(id),
             });
@@ -135,7 +135,7 @@ impl Broker {
             .on_blocks(turn, self.replicas.table(), blocks);
         for name in &delta.created {
             if let Some(topic) = turn.image.topics.get(name) {
-                turn.note_news(Note::TopicCreated {
+                turn.note_news(Notice::TopicCreated {
                     name: name.clone(),
                     partitions: topic.partitions.len() as u32,
                 });
@@ -255,9 +255,9 @@ impl Broker {
         *turn.stage = Stage::Registered;
         self.replicas.start_timers(turn);
         let broker_epoch = broker.epoch;
-        turn.note(Note::Registered { broker_epoch });
+        turn.notice(Notice::Registered { broker_epoch });
         for note in turn.image.ignored_configs(turn.config) {
-            turn.note(note);
+            turn.notice(note);
         }
         let now = turn.now.mono;
         self.session.begin(turn, &mut self.replicas, now);
@@ -305,7 +305,7 @@ fn note_reassignments(turn: &mut Turn<'_>, delta: &Delta) {
     for &(id, number) in delta.reassigned.iter().filter(|_| is_controller) {
         if let Some((name, topic)) = image.topic_by_id(id) {
             let moving = image.reassignment(id, number);
-            turn.note_news(Note::Reassigned {
+            turn.note_news(Notice::Reassigned {
                 folder: folder(name, number),
                 replicas: moving
                     .map_or(&topic.partitions[number as usize].replicas, |moving| {

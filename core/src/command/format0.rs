@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use crate::wire::live::BrokerRecord;
-use crate::wire::live::broker_record::BrokerEndpoint;
+use crate::wire::generated::BrokerRecord;
+use crate::wire::generated::broker_record::BrokerEndpoint;
 use crate::wire::{Reader, Str, WireError};
 
 /// Format 0 had one listener and no name for it. A broker registers its real listeners at each start.

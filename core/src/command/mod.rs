@@ -22,7 +22,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
-use crate::wire::live::{
+use crate::wire::generated::{
     AclRecord, BookmarkRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader,
     ConfigRecord, ElectedEndRecord, FeatureLevelRecord, LastCopyLostRecord, LaterMetadataRecord,
     PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord, ReassignmentRecord,

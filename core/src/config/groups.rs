@@ -15,7 +15,6 @@ pub struct MigrationPolicy {
 
 /// The settings of consumer groups (KIP-848). Each field is the key `group.consumer.` followed by its name.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the names are Kafka's")]
 pub struct ConsumerGroupSettings {
     /// `group.coordinator.rebalance.protocols` contains `consumer`.
@@ -59,7 +58,6 @@ impl Default for ConsumerGroupSettings {
 
 /// A strategy that distributes partitions over the members of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Assignor {
     /// Balances the members' total partition counts, and moves few partitions.
     Uniform,
@@ -92,7 +90,6 @@ impl Assignor {
 
 /// The settings of Streams groups (KIP-1071). Each field is the key `group.streams.` followed by its name.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the names are Kafka's")]
 pub struct StreamsGroupSettings {
     /// `group.coordinator.rebalance.protocols` contains `streams`.
@@ -142,7 +139,6 @@ pub struct Bounded {
 
 /// The settings of share groups (KIP-932). Each field is the key `group.share.` followed by its name.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the names are Kafka's")]
 pub struct ShareGroupSettings {
     pub session_timeout_ms: Bounded,

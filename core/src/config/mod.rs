@@ -2,9 +2,6 @@
 //! are Kafka's own.
 
 mod groups;
-mod parsed;
-
-pub(crate) use parsed::{NodeConfig, ReplicationFactor};
 
 pub use groups::{
     Assignor, Bounded, ConsumerGroupSettings, MigrationPolicy, ShareGroupSettings,
@@ -15,6 +12,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::ids::BrokerId;
+use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::security::{Authorizer, ScramCredential, ScramMechanism};
 use crate::wire::Str;
 
@@ -76,6 +74,10 @@ pub struct Setting {
 pub struct Config {
     /// `node.id`.
     pub broker: BrokerId,
+    /// `cluster.id`, if it is set.
+    pub cluster_id: Option<Str>,
+    /// `cluster.founding.enable`.
+    pub may_found_cluster: bool,
     /// `process.roles` includes `broker`. A node without that role registers no broker and stores no partitions.
     pub is_broker: bool,
     /// `broker.rack`.
@@ -94,6 +96,16 @@ pub struct Config {
     pub replication_factor: i16,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
+    /// The properties file sets `num.partitions`.
+    pub sets_partitions: bool,
+    /// The properties file sets `default.replication.factor`.
+    pub sets_replication_factor: bool,
+    /// The properties file does not set `min.insync.replicas`, so the broker takes the value of the others.
+    pub inherits_min_isr: bool,
+    /// `unclean.leader.election.enable`.
+    pub unclean_leader_election: bool,
+    /// `delete.topic.enable`.
+    pub deletes_topics: bool,
     /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
     /// `log.segment.bytes`.
@@ -110,6 +122,18 @@ pub struct Config {
     pub cleanup_policy: String,
     /// `compression.type`.
     pub compression_type: String,
+    /// `compression.gzip.level`, if it is set.
+    pub gzip_level: Option<i32>,
+    /// `compression.lz4.level`, if it is set.
+    pub lz4_level: Option<i32>,
+    /// `compression.zstd.level`, if it is set.
+    pub zstd_level: Option<i32>,
+    /// `log.validate.compressed.batches`.
+    pub validates_compressed_batches: bool,
+    /// `max.decompressed.message.bytes`, if it is set.
+    pub max_decompressed_bytes: Option<u32>,
+    /// `log.decompressed.batch.max.bytes`.
+    pub max_decompressed_batch_bytes: usize,
     /// `log.lazy.open.threshold`: a broker with more replicas accepts clients before all its logs are open.
     pub lazy_open_threshold: u32,
     /// `log.cleaner.enable`.
@@ -164,6 +188,10 @@ pub struct Config {
     pub offsets_segment_bytes: Option<u32>,
     /// The fewest replicas with which `__consumer_offsets` is created. It gets up to `offsets.topic.replication.factor` if there are more brokers.
     pub offsets_replication_factor: i16,
+    /// `offsets.topic.replication.factor`, not lowered to the number of voters.
+    pub wanted_offsets_factor: i16,
+    /// The properties file sets `offsets.topic.replication.factor`.
+    pub sets_offsets_factor: bool,
     /// `transaction.state.log.num.partitions`.
     pub transactions_partitions: i32,
     /// `transaction.state.log.segment.bytes`; `None`: as other topics have it.
@@ -172,6 +200,12 @@ pub struct Config {
     pub transactions_replication_factor: i16,
     /// `transaction.state.log.min.isr`, at most the replication factor.
     pub transactions_min_insync_replicas: i32,
+    /// `transaction.state.log.replication.factor`, not lowered to the number of voters.
+    pub wanted_transactions_factor: i16,
+    /// The properties file sets `transaction.state.log.replication.factor`.
+    pub sets_transactions_factor: bool,
+    /// `transaction.state.log.min.isr`, not lowered to the replication factor.
+    pub wanted_transactions_min_isr: i32,
     /// `transaction.max.timeout.ms`: the longest that a producer may ask for.
     pub transaction_max_timeout_ms: i32,
     /// `transactional.id.expiration.ms`.
@@ -225,6 +259,30 @@ pub struct Config {
     pub remote_sweep_interval_ms: u32,
     /// `remote.log.manager.copier.thread.pool.size`: the uploads that may run at a time.
     pub remote_max_uploads: u32,
+    /// `remote.log.storage.url` is set, but empty.
+    pub has_turned_store_off: bool,
+    /// `remote.log.delete.delay.ms`.
+    pub remote_delete_delay_ms: i64,
+    /// `log.local.retention.ms`, if it is set.
+    pub local_retention_ms: Option<i64>,
+    /// `log.local.retention.bytes`, if it is set.
+    pub local_retention_bytes: Option<i64>,
+    /// `log.remote.copy.lag.ms`, if it is set.
+    pub copy_lag_ms: Option<i64>,
+    /// `log.remote.copy.lag.bytes`, if it is set.
+    pub copy_lag_bytes: Option<i64>,
+}
+
+/// The replication factor of an internal topic, as one node is configured.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct ReplicationFactor {
+    pub(crate) key: &'static str,
+    /// The properties file sets `key`.
+    pub(crate) is_configured: bool,
+    /// The setting's value.
+    pub(crate) wanted: i16,
+    /// It is lower than `wanted` on a static voter whose quorum has fewer voters, because those may be all the brokers there are.
+    pub(crate) min: i16,
 }
 
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -239,57 +297,39 @@ impl Config {
         self.settings.get(at.ok()?)
     }
 
-    /// Returns the value that the broker's properties file gives to a setting, if any.
-    fn configured(&self, name: &str) -> Option<&str> {
-        self.setting(name)?.value.as_deref()
-    }
-
-    /// Returns `cluster.id`, if it is set.
-    pub fn cluster_id(&self) -> Option<&str> {
-        self.configured("cluster.id").filter(|id| !id.is_empty())
-    }
-
-    /// Returns `log.validate.compressed.batches`. It is false without [`Config::settings`].
-    pub fn validates_compressed_batches(&self) -> bool {
-        self.in_force("log.validate.compressed.batches") == Some(true)
-    }
-
-    /// Returns true if `remote.log.storage.url` is set, but empty. Unstable.
-    #[doc(hidden)]
-    pub fn has_turned_store_off(&self) -> bool {
-        self.configured("remote.log.storage.url") == Some("")
-    }
-
-    /// Returns `cluster.founding.enable`. Unstable.
-    #[doc(hidden)]
-    pub fn may_found_cluster(&self) -> bool {
-        !(self.configured("cluster.founding.enable"))
-            .is_some_and(|value| value.trim().eq_ignore_ascii_case("false"))
-    }
-
-    /// Returns `log.decompressed.batch.max.bytes`. Unstable.
-    #[doc(hidden)]
-    pub fn max_decompressed_batch_bytes(&self) -> usize {
-        self.in_force("log.decompressed.batch.max.bytes")
-            .unwrap_or(128 << 20)
-    }
-
-    /// Returns the configured value of a setting, or else its default.
-    fn in_force<T: core::str::FromStr>(&self, name: &str) -> Option<T> {
-        let setting = self.setting(name)?;
-        setting
-            .value
-            .as_ref()
-            .or(setting.default.as_ref())?
-            .trim()
-            .parse()
-            .ok()
+    /// Returns `None` unless `topic` is an internal one.
+    pub(crate) fn internal_factor(&self, topic: &Str) -> Option<ReplicationFactor> {
+        let factor = |key, is_configured, wanted: i16, min| ReplicationFactor {
+            key,
+            is_configured,
+            wanted: wanted.max(min),
+            min,
+        };
+        if *topic == OFFSETS_TOPIC {
+            Some(factor(
+                "offsets.topic.replication.factor",
+                self.sets_offsets_factor,
+                self.wanted_offsets_factor,
+                self.offsets_replication_factor,
+            ))
+        } else if *topic == TRANSACTIONS_TOPIC {
+            Some(factor(
+                "transaction.state.log.replication.factor",
+                self.sets_transactions_factor,
+                self.wanted_transactions_factor,
+                self.transactions_replication_factor,
+            ))
+        } else {
+            None
+        }
     }
 
     /// Kafka's defaults but for what is said here, for a broker that clients reach at `host:port`, by one listener.
     pub fn new(broker: BrokerId, host: &str, port: u16) -> Self {
         Self {
             broker,
+            cluster_id: None,
+            may_found_cluster: true,
             is_broker: true,
             rack: None,
             advertised: Vec::from([Advertised {
@@ -303,6 +343,11 @@ impl Config {
             partitions: 1,
             replication_factor: 1,
             min_insync_replicas: 1,
+            sets_partitions: false,
+            sets_replication_factor: false,
+            inherits_min_isr: false,
+            unclean_leader_election: false,
+            deletes_topics: true,
             auto_create_topics: true,
             segment_bytes: 1 << 30,
             segment_ms: WEEK_MS,
@@ -311,6 +356,12 @@ impl Config {
             retention_check_interval_ms: 300_000,
             cleanup_policy: "delete".into(),
             compression_type: "producer".into(),
+            gzip_level: None,
+            lz4_level: None,
+            zstd_level: None,
+            validates_compressed_batches: false,
+            max_decompressed_bytes: None,
+            max_decompressed_batch_bytes: 128 << 20,
             compaction: true,
             compaction_check_interval_ms: 15_000,
             min_cleanable_ratio: "0.5".into(),
@@ -337,10 +388,15 @@ impl Config {
             offsets_partitions: 50,
             offsets_segment_bytes: None,
             offsets_replication_factor: 1,
+            wanted_offsets_factor: 1,
+            sets_offsets_factor: false,
             transactions_partitions: 50,
             transactions_segment_bytes: None,
             transactions_replication_factor: 1,
             transactions_min_insync_replicas: 1,
+            wanted_transactions_factor: 1,
+            sets_transactions_factor: false,
+            wanted_transactions_min_isr: 1,
             transaction_max_timeout_ms: 900_000,
             transactional_id_expiration_ms: WEEK_MS,
             transactional_id_check_ms: 3_600_000,
@@ -370,6 +426,12 @@ impl Config {
             remote_task_interval_ms: 30_000,
             remote_sweep_interval_ms: 3_600_000,
             remote_max_uploads: 10,
+            has_turned_store_off: false,
+            remote_delete_delay_ms: 0,
+            local_retention_ms: None,
+            local_retention_bytes: None,
+            copy_lag_ms: None,
+            copy_lag_bytes: None,
         }
     }
 }

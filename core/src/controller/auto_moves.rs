@@ -104,7 +104,7 @@ impl Controller {
             Vec::from_iter(keys.chunk_by(|one, next| one.0 == next.0).map(<[_]>::len));
         let has_mixed_racks = balance::has_mixed_racks(&brokers);
         if has_mixed_racks {
-            turn.notice(crate::note::Notice::MixedRacks);
+            turn.notice(crate::notice::Notice::MixedRacks);
         }
         let only_drain = is_undecided || has_mixed_racks;
         let targets = balance::plan_topics(&brokers, &partitions, &topic_sizes, only_drain)

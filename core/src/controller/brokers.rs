@@ -7,19 +7,20 @@ use super::elections::Ended;
 use super::sessions::{fence, heard};
 use super::{Controller, Ruling, elections};
 use crate::command::{
-    ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION,
+    ELR_METADATA_VERSION, FEATURES, RECOVERY_METADATA_VERSION, Record,
+    TAGGED_FIELDS_METADATA_VERSION,
 };
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, MetaIndex};
 use crate::image::{Image, Registration};
 use crate::mutant;
 use crate::names::OFFSETS_TOPIC;
-use crate::note::{Note, Notice};
+use crate::notice::Notice;
 use crate::protocol::Decided;
 use crate::turn::Turn;
-use crate::wire::live::broker_record::BrokerEndpoint;
-use crate::wire::live::broker_registration_request::Listener;
-use crate::wire::live::{
+use crate::wire::generated::broker_record::BrokerEndpoint;
+use crate::wire::generated::broker_registration_request::Listener;
+use crate::wire::generated::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
     AlterRemoteLogsRequest, BookmarkRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     BrokerRecord, BrokerRegistrationRequest, BrokerRegistrationResponse, ClusterRecord,
@@ -116,7 +117,7 @@ impl Controller {
             (changes, false)
         };
         if orphaned && !is_newer {
-            turn.note(Note::DataLost { broker: id });
+            turn.notice(Notice::DataLost { broker: id });
         }
         if is_old_copy && !is_newer {
             turn.notice(Notice::OutdatedDirectory { broker: id });
@@ -453,7 +454,7 @@ fn founding(turn: &Turn<'_>) -> Vec<Record> {
         ..ClusterRecord::default()
     });
     core::iter::once(cluster)
-        .chain(latest_features(turn))
+        .chain(latest_features())
         .chain(initial_users(turn))
         .collect()
 }
@@ -476,7 +477,7 @@ fn migration(turn: &mut Turn<'_>, image: &Image) -> Vec<Record> {
                 config.value.clone().unwrap_or_default(),
             )
         });
-        turn.note(Note::TopicMigrated {
+        turn.notice(Notice::TopicMigrated {
             name: of_topic[0].resource.clone(),
             added_configs: added.collect(),
         });
@@ -492,7 +493,7 @@ fn migration(turn: &mut Turn<'_>, image: &Image) -> Vec<Record> {
             _ => false,
         });
         for (key, value) in deleting {
-            turn.note(Note::RetentionEnforced {
+            turn.notice(Notice::RetentionEnforced {
                 name: name.clone(),
                 key: key.clone(),
                 value: value.clone(),
@@ -500,11 +501,11 @@ fn migration(turn: &mut Turn<'_>, image: &Image) -> Vec<Record> {
         }
     }
     let configs = configs.into_iter().map(Record::Config);
-    latest_features(turn).chain(configs).collect()
+    latest_features().chain(configs).collect()
 }
 
-fn latest_features(turn: &Turn<'_>) -> impl Iterator<Item = Record> + use<> {
-    turn.options.features().map(|feature| {
+fn latest_features() -> impl Iterator<Item = Record> {
+    FEATURES.iter().map(|feature| {
         Record::FeatureLevel(FeatureLevelRecord {
             name: Str::from_static(feature.name),
             level: *feature.levels.end(),

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use super::remote::plan_tiering;
 use crate::command::Record;
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
 use crate::image::{
@@ -15,7 +15,7 @@ use crate::image::{
     list_default, refusal,
 };
 use crate::wire::Str;
-use crate::wire::live::ConfigRecord;
+use crate::wire::generated::ConfigRecord;
 
 /// What is done to one config.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,7 +36,7 @@ pub(crate) enum ConfigChange {
 /// Why they cannot be changed so: then none is.
 pub(crate) fn plan_configs(
     image: &Image,
-    config: &NodeConfig,
+    config: &Config,
     resource: (i8, &Str),
     changes: Vec<(Str, ConfigChange)>,
 ) -> Result<Vec<Record>, Reject> {
@@ -96,7 +96,7 @@ pub(crate) fn plan_configs(
 /// As [`plan_configs`].
 pub(crate) fn plan_all_configs(
     image: &Image,
-    config: &NodeConfig,
+    config: &Config,
     resource: (i8, &Str),
     configs: Vec<(Str, Str)>,
 ) -> Result<Vec<Record>, Reject> {

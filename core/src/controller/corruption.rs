@@ -9,7 +9,7 @@ use crate::command::Record;
 use crate::ids::BrokerId;
 use crate::image::Image;
 use crate::wire::Uuid;
-use crate::wire::live::BrokerHeartbeatRequest;
+use crate::wire::generated::BrokerHeartbeatRequest;
 
 impl Controller {
     /// Replaces what is known of a broker's corrupt replicas. Every heartbeat lists all of them.

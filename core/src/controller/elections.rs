@@ -9,8 +9,8 @@ use crate::ids::BrokerId;
 use crate::image::{Image, PartitionImage};
 use crate::mutant;
 use crate::wire::Uuid;
-use crate::wire::live::broker_heartbeat_request::ElectableLog;
-use crate::wire::live::{LastCopyLostRecord, PartitionChangeRecord};
+use crate::wire::generated::broker_heartbeat_request::ElectableLog;
+use crate::wire::generated::{LastCopyLostRecord, PartitionChangeRecord};
 
 /// Changes that take `gone` out of all in-sync sets and leaderships. The last of an in-sync set stays in it, without
 /// leading: nobody else is known to have every acknowledged record.

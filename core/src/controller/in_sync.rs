@@ -12,9 +12,9 @@ use crate::image::Image;
 use crate::mutant;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::live::alter_partition_request::PartitionData as Asked;
-use crate::wire::live::alter_partition_response::{PartitionData, TopicData};
-use crate::wire::live::{AlterPartitionRequest, AlterPartitionResponse};
+use crate::wire::generated::alter_partition_request::PartitionData as Asked;
+use crate::wire::generated::alter_partition_response::{PartitionData, TopicData};
+use crate::wire::generated::{AlterPartitionRequest, AlterPartitionResponse};
 
 impl Controller {
     pub(crate) fn alter_partition(

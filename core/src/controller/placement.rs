@@ -13,8 +13,8 @@ use crate::image::{Image, ResourceType, check_config, check_together, illegal_na
 use crate::mutant;
 use crate::names::is_internal;
 use crate::turn::Turn;
-use crate::wire::live::create_topics_request::RestoredLog;
-use crate::wire::live::{ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
+use crate::wire::generated::create_topics_request::RestoredLog;
+use crate::wire::generated::{ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
 use crate::wire::{Str, Uuid};
 
 /// Partitions that one topic may have: a bound on what one small request can make.

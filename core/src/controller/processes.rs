@@ -13,10 +13,10 @@ use crate::ids::{BrokerId, ConnId};
 use crate::image::{Image, Registration};
 use crate::membership::REGISTER_AGAIN;
 use crate::mutant;
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::live::BrokerRegistrationRequest;
+use crate::wire::generated::BrokerRegistrationRequest;
 
 /// The most earlier incarnations that are remembered for one broker.
 const MAX_SUPERSEDED: usize = 64;

@@ -10,13 +10,13 @@ use alloc::vec::Vec;
 use super::Controller;
 use super::elections::change;
 use crate::command::{Record, TAGGED_FIELDS_METADATA_VERSION};
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
 use crate::image::{Image, PartitionImage};
 use crate::mutant;
 use crate::wire::Uuid;
-use crate::wire::live::ReassignmentRecord;
+use crate::wire::generated::ReassignmentRecord;
 
 /// A topic id and a partition number.
 type Key = (Uuid, i32);
@@ -29,7 +29,7 @@ impl Controller {
     /// Returns the records that start a reassignment, or change its target. It completes at once if it needs no new replica.
     pub(crate) fn plan_reassignment(
         &self,
-        (image, config): (&Image, &NodeConfig),
+        (image, config): (&Image, &Config),
         key: Key,
         target: &[i32],
         may_change_factor: bool,
@@ -59,7 +59,7 @@ impl Controller {
     /// Returns the records that restore the replicas from before the reassignment.
     pub(crate) fn plan_cancellation(
         &self,
-        (image, config): (&Image, &NodeConfig),
+        (image, config): (&Image, &Config),
         key: Key,
     ) -> Result<Vec<Record>, Reject> {
         let partition = image
@@ -84,7 +84,7 @@ impl Controller {
     /// Returns the records that complete a partition's reassignment, if it has one and `isr` allows that.
     pub(super) fn complete_reassignment(
         &self,
-        (image, config): (&Image, &NodeConfig),
+        (image, config): (&Image, &Config),
         key: Key,
         isr: &[BrokerId],
     ) -> Vec<Record> {
@@ -106,7 +106,7 @@ impl Controller {
     /// A replica that stays need not be in the ISR: a dead one would block the reassignment for ever (KAFKA-19975).
     fn completion(
         &self,
-        (image, config): (&Image, &NodeConfig),
+        (image, config): (&Image, &Config),
         key: Key,
         target: &[BrokerId],
         isr: &[BrokerId],
@@ -129,7 +129,7 @@ impl Controller {
     /// Returns true if a partition with only `replicas` would accept `acks=all` writes (KAFKA-15665).
     fn has_minimum(
         &self,
-        (image, config): (&Image, &NodeConfig),
+        (image, config): (&Image, &Config),
         key: Key,
         replicas: &[BrokerId],
         isr: &[BrokerId],
@@ -151,7 +151,7 @@ impl Controller {
     /// the remaining ones can lead, while none of them is known to be intact, or before it has uploaded a lost object again.
     fn switch(
         &self,
-        (image, config): (&Image, &NodeConfig),
+        (image, config): (&Image, &Config),
         key: Key,
         replicas: &[BrokerId],
         isr: &[BrokerId],

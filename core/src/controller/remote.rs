@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use super::{Controller, Ruling};
 use crate::command::{RECOVERY_METADATA_VERSION, Record, TIERING_METADATA_VERSION};
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
 use crate::image::{Image, MAX_REMOTE_SEGMENTS};
@@ -16,9 +16,9 @@ use crate::names::is_internal;
 use crate::remote::{RemoteSegment, TopicDirectory, UploadId};
 use crate::replica::{TieringRules, is_compacted, is_set};
 use crate::turn::Turn;
-use crate::wire::live::alter_remote_logs_request::RemoteLogChange;
-use crate::wire::live::create_topics_request::RestoredLog;
-use crate::wire::live::{
+use crate::wire::generated::alter_remote_logs_request::RemoteLogChange;
+use crate::wire::generated::create_topics_request::RestoredLog;
+use crate::wire::generated::{
     AlterRemoteLogsRequest, AlterRemoteLogsResponse, RemoteLogRecord, RemoteTopicRecord,
 };
 use crate::wire::{Str, Uuid};
@@ -143,7 +143,7 @@ fn plan_change(
 /// Checks the tiering configs that a topic is to have. Returns the record that enables or disables tiering, if they do either.
 pub(super) fn plan_tiering(
     image: &Image,
-    config: &NodeConfig,
+    config: &Config,
     (name, topic_id): (&Str, Uuid),
     configs: &BTreeMap<Str, Str>,
 ) -> Result<Option<RemoteTopicRecord>, Reject> {
@@ -175,7 +175,7 @@ pub(super) fn plan_tiering(
 
 fn refuse_enabling(
     image: &Image,
-    config: &NodeConfig,
+    config: &Config,
     name: &Str,
     configs: &BTreeMap<Str, Str>,
 ) -> Option<String> {

@@ -8,10 +8,10 @@ use crate::command::Record;
 use crate::ids::BrokerId;
 use crate::image::{Image, Registration};
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::time::TimerId;
 use crate::turn::{Next, Turn};
-use crate::wire::live::BrokerChangeRecord;
+use crate::wire::generated::BrokerChangeRecord;
 
 /// Heartbeats that a broker may miss if there are other signs that it is dead.
 const LAST_HEARTBEATS: u32 = 2;
@@ -63,7 +63,7 @@ impl Controller {
         let mut records = Vec::from([fence(id, broker, true)]);
         records.extend(elections::without(image, id));
         if self.silent.insert(id) {
-            turn.note(Note::BrokerFenced { broker: id });
+            turn.notice(Notice::BrokerFenced { broker: id });
         }
         self.propose(turn, records);
     }

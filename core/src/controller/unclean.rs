@@ -17,11 +17,11 @@ use crate::ids::{BrokerId, Epoch, Offset};
 use crate::image::{ElectedEnd, FormerLog, Image, PartitionImage, Recovering, skip_epochs};
 use crate::mutant;
 use crate::names::folder;
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::live::ElectedEndRecord;
-use crate::wire::live::broker_heartbeat_request::LeaderlessLog;
+use crate::wire::generated::ElectedEndRecord;
+use crate::wire::generated::broker_heartbeat_request::LeaderlessLog;
 
 const ENABLE: &str = "unclean.leader.election.enable";
 

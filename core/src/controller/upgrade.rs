@@ -12,7 +12,7 @@ use crate::image::Image;
 use crate::quorum::QuorumMember;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::{BrokerHeartbeatRequest, FeatureLevelRecord};
+use crate::wire::generated::{BrokerHeartbeatRequest, FeatureLevelRecord};
 
 impl Controller {
     /// Remembers what a broker supports. Release 0.1.0 would drop this from its snapshots, so it is not in the metadata.

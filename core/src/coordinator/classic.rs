@@ -13,11 +13,11 @@ use super::{Awaiting, Effects};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::mutant;
-use crate::note::{Note, Phase};
+use crate::notice::{Notice, Phase};
 use crate::protocol::Response;
 use crate::time::{TimerId, Wall};
-use crate::wire::live::join_group_response::JoinGroupResponseMember;
-use crate::wire::live::{ConsumerProtocolSubscription, JoinGroupResponse, SyncGroupResponse};
+use crate::wire::generated::join_group_response::JoinGroupResponseMember;
+use crate::wire::generated::{ConsumerProtocolSubscription, JoinGroupResponse, SyncGroupResponse};
 use crate::wire::{Message, Reader, Str};
 
 /// The least that members are waited for if nothing else happens meanwhile: a timer that is due at once would be, again and again.
@@ -182,7 +182,7 @@ impl Classic {
     /// Changes the group's state, and logs that.
     fn enter(&mut self, state: Phase, fx: &mut Effects) {
         self.phase = state;
-        fx.notes.push(Note::GroupStateChanged {
+        fx.notes.push(Notice::GroupStateChanged {
             group: self.name.clone(),
             state,
             generation: self.generation,

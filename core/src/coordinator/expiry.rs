@@ -10,7 +10,7 @@ use super::records::Entry;
 use super::{Committed, ConsumerGroup, Effects, Groups, StreamsGroup};
 use crate::config::Config;
 use crate::mutant;
-use crate::note::Phase;
+use crate::notice::Phase;
 use crate::time::{TimerId, Wall};
 use crate::wire::Str;
 

@@ -17,15 +17,15 @@ use crate::error::ErrorCode;
 use crate::ids::{Epoch, LogId, Offset, ReqId};
 use crate::mutant;
 use crate::names::OFFSETS_TOPIC;
-use crate::note::Phase;
+use crate::notice::Phase;
 use crate::protocol::{Asked, Response};
 use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
 use crate::turn::{Owner, Turn};
-use crate::wire::live::leave_group_response::MemberResponse;
-use crate::wire::live::sync_group_request::SyncGroupRequestAssignment;
-use crate::wire::live::{
+use crate::wire::generated::leave_group_response::MemberResponse;
+use crate::wire::generated::sync_group_request::SyncGroupRequestAssignment;
+use crate::wire::generated::{
     HeartbeatRequest, HeartbeatResponse, LeaveGroupRequest, LeaveGroupResponse, SyncGroupRequest,
 };
 use crate::wire::{Str, Uuid};

@@ -13,10 +13,10 @@ use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::ReqId;
 use crate::mutant;
-use crate::note::Phase;
+use crate::notice::Phase;
 use crate::protocol::{Asked, Response};
 use crate::wire::Str;
-use crate::wire::live::{JoinGroupRequest, JoinGroupResponse};
+use crate::wire::generated::{JoinGroupRequest, JoinGroupResponse};
 
 /// What an operator decides about groups.
 #[derive(Clone, Copy, Debug)]

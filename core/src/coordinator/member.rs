@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::Awaiting;
 use crate::wire::Str;
-use crate::wire::live::join_group_request::JoinGroupRequestProtocol;
+use crate::wire::generated::join_group_request::JoinGroupRequestProtocol;
 
 /// A member, as its latest join described it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -45,13 +45,13 @@ pub use transactions::{Phase as TransactionPhase, Transaction, Transactions};
 
 pub use crate::config::{Assignor, ConsumerGroupSettings, MigrationPolicy, StreamsGroupSettings};
 pub use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
-pub use crate::note::{GroupState, Phase};
+pub use crate::notice::{GroupState, Phase};
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::ids::{LogId, Offset, ReqId};
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::protocol::{Asked, Response};
 use crate::records::HEADER_LEN;
 use crate::records::build::{NewRecord, Producer};
@@ -82,7 +82,7 @@ pub(crate) struct Effects {
     /// Requests of members that wait for their group, each with its response if the coordinator stops.
     waiting: Vec<(ReqId, Response)>,
     /// Events to log.
-    notes: Vec<Note>,
+    notes: Vec<Notice>,
     /// Timers to arm for so long, or to forget, in this order.
     timers: Vec<(TimerId, Option<Duration>)>,
 }

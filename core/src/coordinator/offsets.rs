@@ -8,7 +8,7 @@ use super::records::Entry;
 use crate::error::ErrorCode;
 use crate::image::Image;
 use crate::mutant;
-use crate::note::Phase;
+use crate::notice::Phase;
 use crate::records::build::Producer;
 use crate::wire::{Str, Uuid};
 

@@ -6,11 +6,13 @@ use super::classic::Classic;
 use super::member::Member;
 use super::offsets::Committed;
 use crate::mutant;
-use crate::note::Phase;
+use crate::notice::Phase;
 use crate::records::build::NewRecord;
 use crate::time::Wall;
-use crate::wire::live::group_metadata_value::MemberMetadata;
-use crate::wire::live::{GroupMetadataKey, GroupMetadataValue, OffsetCommitKey, OffsetCommitValue};
+use crate::wire::generated::group_metadata_value::MemberMetadata;
+use crate::wire::generated::{
+    GroupMetadataKey, GroupMetadataValue, OffsetCommitKey, OffsetCommitValue,
+};
 use crate::wire::{Message, Reader, Str, Writer};
 
 /// Version of a group's value: the latest without tagged fields, which every Kafka reads.

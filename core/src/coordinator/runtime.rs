@@ -12,7 +12,7 @@ use crate::ids::{Epoch, LogId, Offset, ReadId, ReqId};
 use crate::log::Log;
 use crate::mutant;
 use crate::names::partition_of;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::probe;
 use crate::protocol::Response;
 use crate::records::build::Producer;
@@ -81,8 +81,7 @@ pub struct Coordinator<M = Groups> {
 }
 
 impl<M> Coordinator<M> {
-    /// Returns true once it has loaded its log. Unstable.
-    #[doc(hidden)]
+    /// Returns true once it has loaded its log.
     pub fn has_read(&self) -> bool {
         self.loading.is_none()
     }
@@ -172,7 +171,7 @@ impl<M: Machine> Coordinators<M> {
         };
         let (start, end, epoch) = (state.start(), state.end(), leader.epoch);
         let folder = partition.folder();
-        turn.note(Note::CoordinatorLoads { folder });
+        turn.notice(Notice::CoordinatorLoads { folder });
         self.stop(turn, log);
         let coordinator = Coordinator {
             log,
@@ -473,7 +472,7 @@ impl<M: Machine> Coordinators<M> {
     fn carry_out(&mut self, turn: &mut Turn<'_>, replicas: &mut ReplicaTable, fx: Effects) {
         let log = fx.log;
         for note in fx.notes {
-            turn.note(note);
+            turn.notice(note);
         }
         for (timer, span) in fx.timers {
             match span {

@@ -1,6 +1,6 @@
 //! What is wrong with a cluster: the terms that brokers, their stored reports, the metrics and the health check share.
 //!
-//! **Unstable** as Rust types. The names of the kinds and the causes are stored, sent and used as labels, so they never change.
+//! The names of the kinds and the causes are stored, sent and used as labels, so they never change.
 
 /// Defines an enum whose variants have stable names, and a description each.
 macro_rules! named {

@@ -14,11 +14,11 @@ use crate::security::{
 };
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::create_acls_request::AclCreation;
-use crate::wire::live::create_acls_response::AclCreationResult;
-use crate::wire::live::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
-use crate::wire::live::describe_acls_response::{AclDescription, DescribeAclsResource};
-use crate::wire::live::{
+use crate::wire::generated::create_acls_request::AclCreation;
+use crate::wire::generated::create_acls_response::AclCreationResult;
+use crate::wire::generated::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
+use crate::wire::generated::describe_acls_response::{AclDescription, DescribeAclsResource};
+use crate::wire::generated::{
     AclRecord, CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse,
     DescribeAclsRequest, DescribeAclsResponse,
 };

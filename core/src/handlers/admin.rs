@@ -19,15 +19,15 @@ use crate::ids::BrokerId;
 use crate::protocol::Decided;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::alter_configs_response::AlterConfigsResourceResponse as Replaced;
-use crate::wire::live::create_partitions_request::CreatePartitionsTopic;
-use crate::wire::live::create_partitions_response::CreatePartitionsTopicResult;
-use crate::wire::live::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
-use crate::wire::live::incremental_alter_configs_request::AlterableConfig;
-use crate::wire::live::incremental_alter_configs_response::AlterConfigsResourceResponse;
-use crate::wire::live::update_features_request::FeatureUpdateKey;
-use crate::wire::live::update_features_response::UpdatableFeatureResult;
-use crate::wire::live::{
+use crate::wire::generated::alter_configs_response::AlterConfigsResourceResponse as Replaced;
+use crate::wire::generated::create_partitions_request::CreatePartitionsTopic;
+use crate::wire::generated::create_partitions_response::CreatePartitionsTopicResult;
+use crate::wire::generated::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
+use crate::wire::generated::incremental_alter_configs_request::AlterableConfig;
+use crate::wire::generated::incremental_alter_configs_response::AlterConfigsResourceResponse;
+use crate::wire::generated::update_features_request::FeatureUpdateKey;
+use crate::wire::generated::update_features_response::UpdatableFeatureResult;
+use crate::wire::generated::{
     AlterConfigsRequest, AlterConfigsResponse, CreatePartitionsRequest, CreatePartitionsResponse,
     ElectLeadersRequest, ElectLeadersResponse, FeatureLevelRecord, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse, RemoveBrokerRecord, UnregisterBrokerRequest,
@@ -278,9 +278,8 @@ pub(crate) fn update_features(
     for update in &request.feature_updates {
         let (name, level) = (&update.feature, update.max_version_level);
         let used = image.features.get(name).copied().unwrap_or(0);
-        let known = turn
-            .options
-            .features()
+        let known = crate::command::FEATURES
+            .iter()
             .find(|feature| *feature.name == **name);
         let (may_rise, may_fall) = directions(version, update);
         let why = match known {

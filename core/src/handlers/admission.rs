@@ -11,10 +11,10 @@ use crate::names::{TRANSACTIONS_TOPIC, partition_of};
 use crate::protocol::{Asked, Body, Response};
 use crate::replica::ReplicaTable;
 use crate::turn::{Admission, Call, Then, Turn, Until};
-use crate::wire::live::add_partitions_to_txn_request::{
+use crate::wire::generated::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
-use crate::wire::live::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+use crate::wire::generated::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 
 /// The version in which brokers ask: the first that tells a transaction which can be aborted from one that cannot go on.
 const VERSION: i16 = 5;

@@ -2,13 +2,13 @@
 
 use alloc::vec::Vec;
 
-use crate::command::KAFKA;
+use crate::command::{FEATURES, KAFKA};
 use crate::error::ErrorCode;
 use crate::protocol::{APIS, Api, Response};
-use crate::wire::live::api_versions_response::{
+use crate::wire::generated::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupDescribeRequest,
     ConsumerGroupHeartbeatRequest, ProduceRequest, StreamsGroupDescribeRequest,
     StreamsGroupHeartbeatRequest,
@@ -55,7 +55,7 @@ pub(crate) fn api_versions(
         });
     }
     let (config, image) = (turn.config, turn.image);
-    let mut api_keys: Vec<ApiVersion> = turn.options.apis.iter().map(row).collect();
+    let mut api_keys: Vec<ApiVersion> = APIS.iter().map(row).collect();
     // Some clients choose the consumer protocol because it is listed. A node that has no metadata yet cannot tell, and lists it.
     let groups = &config.consumer_groups;
     if !groups.is_enabled || image.cluster_id.is_some() && groups.why_unavailable(image).is_some() {
@@ -74,7 +74,7 @@ pub(crate) fn api_versions(
         api_keys.retain(|row| !keys.contains(&row.api_key));
     }
     api_keys.sort_by_key(|row| row.api_key);
-    let supported = turn.options.features().chain([KAFKA]);
+    let supported = FEATURES.iter().chain([&KAFKA]);
     // Java clients 3.3 to 3.7 throw on a minimum of 0. Version 4 of the request tells that a client accepts it (KAFKA-17011).
     let supported = supported.filter(|feature| version >= 4 || *feature.levels.start() > 0);
     let supported = supported.map(|feature| SupportedFeatureKey {

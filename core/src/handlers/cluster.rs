@@ -6,8 +6,8 @@ use crate::handlers::operations;
 use crate::protocol::{Asked, Origin, Response};
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::describe_cluster_response::DescribeClusterBroker;
-use crate::wire::live::{DescribeClusterRequest, DescribeClusterResponse};
+use crate::wire::generated::describe_cluster_response::DescribeClusterBroker;
+use crate::wire::generated::{DescribeClusterRequest, DescribeClusterResponse};
 
 /// `EndpointType`: brokers, and controllers (KIP-919).
 const BROKERS: i8 = 1;

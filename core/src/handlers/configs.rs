@@ -14,12 +14,12 @@ use crate::image::{Described, ResourceType};
 use crate::protocol::{Client, Response};
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::describe_configs_request::DescribeConfigsResource;
-use crate::wire::live::describe_configs_response::{
+use crate::wire::generated::describe_configs_request::DescribeConfigsResource;
+use crate::wire::generated::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
-use crate::wire::live::list_config_resources_response::ConfigResource;
-use crate::wire::live::{
+use crate::wire::generated::list_config_resources_response::ConfigResource;
+use crate::wire::generated::{
     DescribeConfigsRequest, DescribeConfigsResponse, ListConfigResourcesRequest,
     ListConfigResourcesResponse,
 };

@@ -17,10 +17,10 @@ use crate::protocol::{Asked, Response, by_topic};
 use crate::replica::ReplicaTable;
 use crate::security::{Access, Operation, Resource};
 use crate::turn::Turn;
-use crate::wire::live::consumer_group_describe_response::{
+use crate::wire::generated::consumer_group_describe_response::{
     Assignment, DescribedGroup, Member, TopicPartitions,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
 };
 use crate::wire::{Str, Uuid};

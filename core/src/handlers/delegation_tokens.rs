@@ -2,26 +2,23 @@
 //!
 //! They are served because tools guess a broker's release from its list of APIs, and take one without these for Kafka 1.0.
 
+use crate::error::ErrorCode;
 use crate::protocol::Response;
 use crate::security::{ANONYMOUS, Identity};
 use crate::wire::Str;
-use crate::wire::live::{
+use crate::wire::generated::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenResponse,
     ExpireDelegationTokenResponse, RenewDelegationTokenResponse,
 };
-
-// `ErrorCode` is a released exhaustive enum, so it cannot have these.
-const DELEGATION_TOKEN_AUTH_DISABLED: i16 = 61;
-const DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: i16 = 64;
 
 const NO_TIMESTAMP: i64 = -1;
 const USER: Str = Str::from_static("User");
 
 fn error_code(identity: &Identity) -> i16 {
     if identity.principal == ANONYMOUS {
-        DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
+        ErrorCode::DelegationTokenRequestNotAllowed.code()
     } else {
-        DELEGATION_TOKEN_AUTH_DISABLED
+        ErrorCode::DelegationTokenAuthDisabled.code()
     }
 }
 

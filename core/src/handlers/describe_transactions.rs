@@ -16,12 +16,12 @@ use crate::protocol::Response;
 use crate::replica::ReplicaTable;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::describe_producers_response::{
+use crate::wire::generated::describe_producers_response::{
     PartitionResponse, ProducerState, TopicResponse,
 };
-use crate::wire::live::describe_transactions_response::{TopicData, TransactionState};
-use crate::wire::live::list_transactions_response::TransactionState as Listed;
-use crate::wire::live::{
+use crate::wire::generated::describe_transactions_response::{TopicData, TransactionState};
+use crate::wire::generated::list_transactions_response::TransactionState as Listed;
+use crate::wire::generated::{
     DescribeProducersRequest, DescribeProducersResponse, DescribeTransactionsRequest,
     DescribeTransactionsResponse, ListTransactionsRequest, ListTransactionsResponse,
 };

@@ -6,11 +6,11 @@ use crate::image::Image;
 use crate::protocol::Response;
 use crate::replica::ReplicaTable;
 use crate::wire::Str;
-use crate::wire::live::offset_for_leader_epoch_request::OffsetForLeaderPartition;
-use crate::wire::live::offset_for_leader_epoch_response::{
+use crate::wire::generated::offset_for_leader_epoch_request::OffsetForLeaderPartition;
+use crate::wire::generated::offset_for_leader_epoch_response::{
     EpochEndOffset, OffsetForLeaderTopicResult,
 };
-use crate::wire::live::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
+use crate::wire::generated::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 pub(crate) fn offset_for_leader_epoch(
     image: &Image,

@@ -22,9 +22,9 @@ use crate::replica::{
 use crate::time::TimerId;
 use crate::turn::{Coverage, Park, Parked, RemoteReads, Turn, Watch, Watched};
 use crate::wire::Records;
-use crate::wire::live::FetchRequest;
-use crate::wire::live::fetch_request::FetchPartition;
-use crate::wire::live::fetch_response::{EpochEndOffset, PartitionData};
+use crate::wire::generated::FetchRequest;
+use crate::wire::generated::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_response::{EpochEndOffset, PartitionData};
 use planner::{plan_for_consumer, plan_for_follower};
 use racks::RackConsumer;
 use remote::RemoteNeeds;
@@ -109,7 +109,7 @@ pub(crate) fn fetch(
         fetch_once(&mut request);
         if let Err(code) = turn.enter_fetch_session(asked, &mut request) {
             let mut reply = FetchReply::nothing(ErrorCode::None);
-            reply.response.error_code = code;
+            reply.response.error_code = code.code();
             return turn.reply_fetch(id, reply);
         }
         // The response cannot have more than its partitions' limits allow.

@@ -10,8 +10,8 @@ use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
 use crate::protocol::{Asked, Body, Response};
 use crate::replica::Replicas;
 use crate::turn::Turn;
-use crate::wire::live::find_coordinator_response::Coordinator;
-use crate::wire::live::{FindCoordinatorRequest, FindCoordinatorResponse};
+use crate::wire::generated::find_coordinator_response::Coordinator;
+use crate::wire::generated::{FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::wire::{Str, Uuid};
 
 /// `key_type` of a group; 2 is a share group's.

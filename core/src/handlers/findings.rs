@@ -13,8 +13,8 @@ use crate::protocol::{Asked, Response};
 use crate::security::Operation::Alter;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::describe_findings_response::{BrokerDefault, BrokerFinding};
-use crate::wire::live::{
+use crate::wire::generated::describe_findings_response::{BrokerDefault, BrokerFinding};
+use crate::wire::generated::{
     DescribeFindingsResponse, DiscardFindingsRequest, DiscardFindingsResponse,
 };
 

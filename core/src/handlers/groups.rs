@@ -12,15 +12,15 @@ use crate::error::ErrorCode;
 use crate::handlers::once::once;
 use crate::handlers::operations;
 use crate::mutant;
-use crate::note::Phase;
+use crate::notice::Phase;
 use crate::protocol::{Asked, Response};
 use crate::replica::ReplicaTable;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::delete_groups_response::DeletableGroupResult;
-use crate::wire::live::describe_groups_response::{DescribedGroup, DescribedGroupMember};
-use crate::wire::live::list_groups_response::ListedGroup;
-use crate::wire::live::{
+use crate::wire::generated::delete_groups_response::DeletableGroupResult;
+use crate::wire::generated::describe_groups_response::{DescribedGroup, DescribedGroupMember};
+use crate::wire::generated::list_groups_response::ListedGroup;
+use crate::wire::generated::{
     DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
     HeartbeatRequest, HeartbeatResponse, JoinGroupRequest, LeaveGroupRequest, LeaveGroupResponse,
     ListGroupsRequest, ListGroupsResponse, SyncGroupRequest,

@@ -13,7 +13,7 @@ use crate::protocol::{Asked, Body, Control, Response};
 use crate::replica::ReplicaTable;
 use crate::turn::{Call, Then, Turn, Until};
 use crate::wire::Str;
-use crate::wire::live::{
+use crate::wire::generated::{
     AllocateProducerIdsRequest, InitProducerIdRequest, InitProducerIdResponse,
 };
 

@@ -9,11 +9,11 @@ use crate::ids::BrokerId;
 use crate::image::usable_brokers;
 use crate::mutant;
 use crate::names::OFFSETS_TOPIC;
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::protocol::{Asked, Body, Response};
 use crate::turn::{Then, Turn};
 use crate::wire::Str;
-use crate::wire::live::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use crate::wire::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
 impl ReplicationFactor {
     /// Returns the factor for a topic that is created now.

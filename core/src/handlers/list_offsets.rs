@@ -16,11 +16,11 @@ use crate::protocol::{Asked, Body, Response};
 use crate::replica::{Partition, ReplicaTable};
 use crate::time::TimerId;
 use crate::turn::{Owner, Read, Search, Turn};
-use crate::wire::live::list_offsets_request::ListOffsetsPartition;
-use crate::wire::live::list_offsets_response::{
+use crate::wire::generated::list_offsets_request::ListOffsetsPartition;
+use crate::wire::generated::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
-use crate::wire::live::{ListOffsetsRequest, ListOffsetsResponse};
+use crate::wire::generated::{ListOffsetsRequest, ListOffsetsResponse};
 
 pub(crate) use search::{fail_searches, on_searched};
 

@@ -8,13 +8,13 @@ use crate::protocol::Response;
 use crate::replica::{Partition, ReplicaTable};
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::alter_replica_log_dirs_response::{
+use crate::wire::generated::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
 };
-use crate::wire::live::describe_log_dirs_response::{
+use crate::wire::generated::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DescribeLogDirsRequest,
     DescribeLogDirsResponse,
 };

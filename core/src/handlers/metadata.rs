@@ -18,11 +18,11 @@ use crate::protocol::{Asked, Body, Response};
 use crate::quorum::QuorumRole;
 use crate::replica::Replicas;
 use crate::turn::{Then, Turn};
-use crate::wire::live::create_topics_request::CreatableTopic;
-use crate::wire::live::metadata_response::{
+use crate::wire::generated::create_topics_request::CreatableTopic;
+use crate::wire::generated::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
-use crate::wire::live::{MetadataRequest, MetadataResponse};
+use crate::wire::generated::{MetadataRequest, MetadataResponse};
 use crate::wire::{Str, Uuid};
 
 /// The first version that says whether topics are to be created.

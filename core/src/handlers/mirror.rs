@@ -8,9 +8,9 @@ use crate::error::ErrorCode;
 use crate::protocol::{Asked, Response};
 use crate::replica::Replicas;
 use crate::turn::{Mark, MarkKind, Parked, Turn};
-use crate::wire::live::mirror_append_request::MirrorAppendPartition;
-use crate::wire::live::mirror_append_response::{MirroredPartition, OpenTransaction};
-use crate::wire::live::{MirrorAppendRequest, MirrorAppendResponse};
+use crate::wire::generated::mirror_append_request::MirrorAppendPartition;
+use crate::wire::generated::mirror_append_response::{MirroredPartition, OpenTransaction};
+use crate::wire::generated::{MirrorAppendRequest, MirrorAppendResponse};
 
 pub(crate) fn mirror_append(
     turn: &mut Turn<'_>,

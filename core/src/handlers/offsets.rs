@@ -17,19 +17,19 @@ use crate::replica::ReplicaTable;
 use crate::time::Wall;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::offset_commit_request::OffsetCommitRequestTopic;
-use crate::wire::live::offset_commit_response::{
+use crate::wire::generated::offset_commit_request::OffsetCommitRequestTopic;
+use crate::wire::generated::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
-use crate::wire::live::offset_delete_response::{
+use crate::wire::generated::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
-use crate::wire::live::offset_fetch_request::OffsetFetchRequestGroup;
-use crate::wire::live::offset_fetch_response::{
+use crate::wire::generated::offset_fetch_request::OffsetFetchRequestGroup;
+use crate::wire::generated::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
     OffsetFetchRequest, OffsetFetchResponse,
 };

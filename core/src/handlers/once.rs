@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::error::{ErrorCode, Reject};
 use crate::mutant;
-use crate::wire::live::FetchRequest;
+use crate::wire::generated::FetchRequest;
 use crate::wire::{Str, Uuid};
 
 /// The items whose keys did not come before, in their order.

@@ -15,8 +15,8 @@ use crate::protocol::{Asked, Body, Produce, ProducePartition, Reply, Response};
 use crate::replica::{Accepted, Acks, Rejected, ReplicaTable};
 use crate::time::TimerId;
 use crate::turn::{Parked, Slot, Slots, Turn, Until};
-use crate::wire::live::ProduceResponse;
-use crate::wire::live::produce_response::{
+use crate::wire::generated::ProduceResponse;
+use crate::wire::generated::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, PartitionProduceResponse, TopicProduceResponse,
 };
 use crate::wire::{Str, Uuid};

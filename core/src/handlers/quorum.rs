@@ -9,10 +9,10 @@ use crate::handlers::once::once;
 use crate::protocol::Decided;
 use crate::quorum::{QuorumMember, QuorumRole};
 use crate::turn::Turn;
-use crate::wire::live::describe_quorum_response::{
+use crate::wire::generated::describe_quorum_response::{
     Listener, Node, PartitionData, ReplicaState, TopicData,
 };
-use crate::wire::live::{DescribeQuorumRequest, DescribeQuorumResponse};
+use crate::wire::generated::{DescribeQuorumRequest, DescribeQuorumResponse};
 use crate::wire::{Str, Uuid};
 
 /// What Kafka calls the metadata log.

@@ -15,8 +15,8 @@ use crate::security::{
 };
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::alter_client_quotas_request::OpData;
-use crate::wire::live::{
+use crate::wire::generated::alter_client_quotas_request::OpData;
+use crate::wire::generated::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest,
     DescribeClientQuotasResponse, alter_client_quotas_response as altered,
     describe_client_quotas_response as described,

@@ -11,13 +11,13 @@ use crate::ids::BrokerId;
 use crate::image::Image;
 use crate::protocol::{Decided, Response};
 use crate::turn::Turn;
-use crate::wire::live::alter_partition_reassignments_response::{
+use crate::wire::generated::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
-use crate::wire::live::list_partition_reassignments_response::{
+use crate::wire::generated::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
 };

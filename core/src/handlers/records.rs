@@ -11,11 +11,11 @@ use crate::protocol::{Asked, Response};
 use crate::replica::Replicas;
 use crate::turn::{Mark, MarkKind, Parked, Turn};
 use crate::wire::Str;
-use crate::wire::live::delete_records_request::DeleteRecordsPartition;
-use crate::wire::live::delete_records_response::{
+use crate::wire::generated::delete_records_request::DeleteRecordsPartition;
+use crate::wire::generated::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
 };
-use crate::wire::live::{DeleteRecordsRequest, DeleteRecordsResponse};
+use crate::wire::generated::{DeleteRecordsRequest, DeleteRecordsResponse};
 
 /// Stands for the high watermark.
 const ALL: Offset = -1;

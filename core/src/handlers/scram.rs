@@ -15,12 +15,12 @@ use crate::security::{
 };
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::alter_user_scram_credentials_request::ScramCredentialUpsertion;
-use crate::wire::live::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
-use crate::wire::live::describe_user_scram_credentials_response::{
+use crate::wire::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
+use crate::wire::generated::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
+use crate::wire::generated::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
     SaslAuthenticateResponse, SaslHandshakeResponse, ScramCredentialRecord,

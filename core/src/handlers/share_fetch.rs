@@ -14,7 +14,7 @@ use crate::replica::ReplicaTable;
 use crate::security::{Access, Operation, Resource};
 use crate::share::{AckType, ShareRequest, SharedPartition, Shares, share_refused};
 use crate::turn::{FetchLimits, Turn};
-use crate::wire::live::{ShareAcknowledgeRequest, ShareFetchRequest};
+use crate::wire::generated::{ShareAcknowledgeRequest, ShareFetchRequest};
 use crate::wire::{Str, Uuid};
 
 /// The longest that a fetch waits for records.

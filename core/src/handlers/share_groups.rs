@@ -16,11 +16,11 @@ use crate::replica::ReplicaTable;
 use crate::share::{MAX_ID_LEN, STATE_BYTES, why_unavailable};
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::share_group_describe_response::{
+use crate::wire::generated::share_group_describe_response::{
     Assignment, DescribedGroup, Member, TopicPartitions,
 };
-use crate::wire::live::share_state_response::ShareStateResult;
-use crate::wire::live::{
+use crate::wire::generated::share_state_response::ShareStateResult;
+use crate::wire::generated::{
     ShareGroupDescribeRequest, ShareGroupDescribeResponse, ShareGroupHeartbeatRequest,
     ShareStateRequest, ShareStateResponse,
 };

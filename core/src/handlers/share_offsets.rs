@@ -15,17 +15,17 @@ use crate::older_releases;
 use crate::protocol::{Asked, Body, Response, by_topic, list_offsets_call};
 use crate::replica::ReplicaTable;
 use crate::turn::{Call, Describing, LagRow, Parked, Turn};
-use crate::wire::live::alter_share_group_offsets_response::{
+use crate::wire::generated::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
-use crate::wire::live::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
-use crate::wire::live::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
-use crate::wire::live::describe_share_group_offsets_response::{
+use crate::wire::generated::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
+use crate::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use crate::wire::generated::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponseGroup as DescribedGroup,
     DescribeShareGroupOffsetsResponsePartition as DescribedPartition,
     DescribeShareGroupOffsetsResponseTopic as DescribedTopic,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
     DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest, ListOffsetsResponse,
     ListShareRecordsRequest, ListShareRecordsResponse, ShareProgress,

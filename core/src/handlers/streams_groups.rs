@@ -16,9 +16,9 @@ use crate::replica::ReplicaTable;
 use crate::security::{Access, Operation, Resource};
 use crate::turn::{Call, Turn};
 use crate::wire::Str;
-use crate::wire::live::create_topics_request::CreatableTopic;
-use crate::wire::live::streams_group_describe_response::DescribedGroup;
-use crate::wire::live::{
+use crate::wire::generated::create_topics_request::CreatableTopic;
+use crate::wire::generated::streams_group_describe_response::DescribedGroup;
+use crate::wire::generated::{
     CreateTopicsRequest, CreateTopicsResponse, StreamsGroupDescribeRequest,
     StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
 };

@@ -13,10 +13,10 @@ use crate::replica::Replicas;
 use crate::security::{Operation, Resource};
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::describe_topic_partitions_response::{
+use crate::wire::generated::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
-use crate::wire::live::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
+use crate::wire::generated::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
 
 /// Partitions in an answer at most (`max.request.partition.size.limit`).
 const MOST: usize = 2000;

@@ -3,17 +3,17 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::controller::{Changes, Controller, NewTopic, Ruling, plan_removal, plan_topic};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::MutationQuota;
 use crate::handlers::once::{once, refuse_repeated_topic, repeated};
 use crate::protocol::{Asked, Decided};
 use crate::turn::{Call, Then, Turn, Until};
-use crate::wire::live::create_topics_request::CreatableTopic;
-use crate::wire::live::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
-use crate::wire::live::delete_topics_response::DeletableTopicResult;
-use crate::wire::live::{
+use crate::wire::generated::create_topics_request::CreatableTopic;
+use crate::wire::generated::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
+use crate::wire::generated::delete_topics_response::DeletableTopicResult;
+use crate::wire::generated::{
     CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
 };
 use crate::wire::{Str, Uuid};
@@ -119,7 +119,7 @@ pub(crate) fn delete_topics(
 }
 
 /// Fails if this controller was started with `delete.topic.enable=false`.
-fn check_deletion_enabled(config: &NodeConfig, version: i16) -> Result<(), Reject> {
+fn check_deletion_enabled(config: &Config, version: i16) -> Result<(), Reject> {
     if config.deletes_topics {
         return Ok(());
     }

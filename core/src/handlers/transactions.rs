@@ -17,11 +17,11 @@ use crate::protocol::{Asked, Body, Origin, Response};
 use crate::replica::ReplicaTable;
 use crate::turn::{Then, Turn, Until};
 use crate::wire::Str;
-use crate::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use crate::wire::live::add_partitions_to_txn_response::{
+use crate::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use crate::wire::generated::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest,
     AddPartitionsToTxnResponse, EndTxnRequest, EndTxnResponse,
 };

@@ -20,11 +20,11 @@ use crate::records::Marker;
 use crate::replica::ReplicaTable;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::live::write_txn_markers_request::WritableTxnMarkerTopic;
-use crate::wire::live::write_txn_markers_response::{
+use crate::wire::generated::write_txn_markers_request::WritableTxnMarkerTopic;
+use crate::wire::generated::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
-use crate::wire::live::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use crate::wire::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 /// For each broker that has lost a request: the highest broker epoch and number of lost requests that it has sent.
 ///

@@ -13,15 +13,15 @@ use crate::records::build::Producer;
 use crate::replica::ReplicaTable;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::offset_commit_request::{
+use crate::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use crate::wire::live::offset_commit_response::OffsetCommitResponseTopic;
-use crate::wire::live::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
-use crate::wire::live::txn_offset_commit_response::{
+use crate::wire::generated::offset_commit_response::OffsetCommitResponseTopic;
+use crate::wire::generated::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
+use crate::wire::generated::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
-use crate::wire::live::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+use crate::wire::generated::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 /// The first version of TxnOffsetCommit whose clients know `TransactionAbortable`.
 const KNOWS_ABORTABLE: i16 = 4;

@@ -11,7 +11,7 @@ use crate::ids::{BrokerId, ProposalId};
 use crate::protocol::{Decided, Response};
 use crate::quorum::{QuorumMember, VoterChange, VoterChangeError};
 use crate::turn::{Then, Turn, Until};
-use crate::wire::live::{
+use crate::wire::generated::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
 };
 use crate::wire::{Str, Uuid};

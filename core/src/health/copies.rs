@@ -8,7 +8,7 @@ use crate::finding::{Cause, Finding, Kind};
 use crate::ids::{Epoch, Offset};
 use crate::image::{Image, PartitionImage};
 use crate::turn::Evidence;
-use crate::wire::live::describe_findings_response::{DescribedCopy, ExpectedRecord};
+use crate::wire::generated::describe_findings_response::{DescribedCopy, ExpectedRecord};
 
 pub(super) fn finding(kind: Kind, copy: &QuarantinedCopy) -> Finding {
     let finding = Finding {

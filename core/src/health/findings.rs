@@ -6,7 +6,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::{copies, lost_replicas, short_internal_topics};
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::finding::{Finding, Kind};
 use crate::image::Image;
 use crate::replica::{Partition, Replicas, State, Tiering};
@@ -16,7 +16,7 @@ use crate::turn::{Evidence, Turn};
 #[derive(Clone, Copy)]
 pub(crate) struct Findings<'a> {
     pub(crate) image: &'a Image,
-    pub(crate) config: &'a NodeConfig,
+    pub(crate) config: &'a Config,
     pub(crate) evidence: &'a Evidence,
     pub(crate) replicas: &'a Replicas,
 }

@@ -13,10 +13,9 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub(crate) use findings::Findings;
-#[doc(hidden)]
 pub use keys::PLAIN_REPORTS;
 
-use crate::config::{FlushPolicy, NodeConfig};
+use crate::config::{Config, FlushPolicy};
 use crate::coordinator::{Coordinators, Transactions};
 use crate::image::{Image, PartitionImage, Topic, usable_brokers};
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
@@ -24,7 +23,6 @@ use crate::replica::{Partition, Replicas, Settings};
 use crate::wire::Str;
 
 /// The broker's release.
-#[doc(hidden)]
 pub const VERSION: &str = "highwater.status.version";
 
 /// The replicas that are online with known corruption, as `TOPIC-PARTITION`.
@@ -46,11 +44,9 @@ pub const LOST_REPLICAS: &str = "highwater.status.lost.replicas";
 pub const LOST_OBJECTS: &str = "highwater.status.lost.objects";
 
 /// The tiered replicas that cannot read an object, as `TOPIC-PARTITION:CAUSE`.
-#[doc(hidden)]
 pub const UNREADABLE_OBJECTS: &str = "highwater.status.unreadable.objects";
 
 /// The directories in the object store with objects that arrived after `highwater recover`.
-#[doc(hidden)]
 pub const UNRECOVERED_OBJECTS: &str = "highwater.status.unrecovered.objects";
 
 /// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's. `behind` means that it has
@@ -68,25 +64,20 @@ pub const WENT_BACK: &str = "highwater.status.went.back";
 pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 
 /// The entry of [`UNRECOVERED`] for later metadata than a recovery has used. `@NODE` follows it, because brokers relay it for controllers.
-#[doc(hidden)]
 pub const LATER_METADATA: &str = "__cluster_metadata-0/metadata-rolled-back";
 
 /// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
 /// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`.
-/// The epoch is -1 if the directory has lost that record. A further field can have the checksum of its batch. Unstable.
-#[doc(hidden)]
+/// The epoch is -1 if the directory has lost that record. A further field can have the checksum of its batch.
 pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 
 /// The markers of the latest commits, as `TOPIC:PARTITION:PRODUCER_ID:EPOCH`.
-#[doc(hidden)]
 pub const LAST_COMMITS: &str = "highwater.status.last.commits";
 
 /// The positions of those markers, as `TOPIC_ID:PARTITION:OFFSET:LEADER_EPOCH:PRODUCER_ID`.
-#[doc(hidden)]
 pub const COMMIT_MARKERS: &str = "highwater.status.commit.markers";
 
 /// The offsets that open transactions would commit, as `TOPIC:PARTITION:OFFSET:GROUP`. A comma in a group's name is a question mark.
-#[doc(hidden)]
 pub const PENDING_OFFSETS: &str = "highwater.status.pending.offsets";
 
 /// The ids of the nodes of another cluster that this broker or the active controller is rejecting.
@@ -106,7 +97,6 @@ pub const DESCRIBE_UNCLEAN_ELECTION: i8 = 101;
 pub const MAX_VOTER_SILENCE_MS: i64 = 3_000;
 
 /// Follows the subject of a rolled-back log or broker in the name of its report.
-#[doc(hidden)]
 pub const ROLLED_BACK: &str = "-rolled-back";
 
 pub(crate) type Services<'a> = (
@@ -127,7 +117,7 @@ pub(crate) fn lost_replicas<'a>(
 
 pub(crate) fn short_internal_topics<'a>(
     image: &'a Image,
-    config: &'a NodeConfig,
+    config: &'a Config,
 ) -> impl Iterator<Item = Str> + 'a {
     let brokers = usable_brokers(image);
     [OFFSETS_TOPIC, TRANSACTIONS_TOPIC]
@@ -147,7 +137,7 @@ pub(crate) fn short_internal_topics<'a>(
         })
 }
 
-pub(crate) fn defaults(image: &Image, config: &NodeConfig) -> Vec<(&'static str, String)> {
+pub(crate) fn defaults(image: &Image, config: &Config) -> Vec<(&'static str, String)> {
     let topic = Topic {
         id: Default::default(),
         next_producer_id: 0,

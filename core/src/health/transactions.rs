@@ -5,7 +5,9 @@ use alloc::vec::Vec;
 use crate::coordinator::{Coordinators, Transaction, Transactions};
 use crate::security::Operation::Describe;
 use crate::security::{Access, Resource};
-use crate::wire::live::describe_findings_response::{ExpectedMarker, LastCommit, PendingOffset};
+use crate::wire::generated::describe_findings_response::{
+    ExpectedMarker, LastCommit, PendingOffset,
+};
 
 fn latest_first(transactions: &Coordinators<Transactions>) -> impl Iterator<Item = &Transaction> {
     let mut all = Vec::from_iter(transactions.ready().flat_map(|one| one.state.all.values()));

@@ -13,7 +13,7 @@ use super::state::Image;
 use crate::command::{
     ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION,
 };
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::ids::BrokerId;
 use crate::mutant;
 use crate::wire::Uuid;
@@ -110,7 +110,7 @@ impl Image {
 
     /// Returns the highest `min.insync.replicas` above 1 in the files of the other brokers, if this node's file does not set it.
     /// Otherwise a broker that is added without the key would acknowledge records with fewer copies than the rest.
-    pub(crate) fn inherited_min_isr(&self, config: &NodeConfig) -> Option<i32> {
+    pub(crate) fn inherited_min_isr(&self, config: &Config) -> Option<i32> {
         if config.min_insync_replicas != 1
             || self.eligible.static_min_isr.is_empty()
             || !config.inherits_min_isr

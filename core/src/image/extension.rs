@@ -10,8 +10,8 @@ use super::recovery_point::RecoveryPoint;
 use super::state::Image;
 use crate::ids::{BrokerId, MetaIndex};
 use crate::wire::Str;
-use crate::wire::live::ImageExtension;
-use crate::wire::live::image_extension::{
+use crate::wire::generated::ImageExtension;
+use crate::wire::generated::image_extension::{
     ExtensionBookmark, ExtensionCommand, ExtensionElectedEnd, ExtensionFormerCommand,
     ExtensionFormerLog, ExtensionInherited, ExtensionLastKnownElr, ExtensionLostDirectory,
     ExtensionRecovering,

@@ -12,8 +12,8 @@ use super::Image;
 use crate::command::{LISTENER, METADATA_VERSION};
 use crate::config::Config;
 use crate::names::OFFSETS_TOPIC;
-use crate::wire::live::ConfigRecord;
-use crate::wire::live::image_snapshot::{SnapshotBroker, SnapshotEndpoint};
+use crate::wire::generated::ConfigRecord;
+use crate::wire::generated::image_snapshot::{SnapshotBroker, SnapshotEndpoint};
 use crate::wire::{Reader, Str, WireError, Writer};
 
 /// Bytes of a snapshot before its brokers: version, index, term, cluster id and next producer id.

@@ -76,14 +76,12 @@ impl Image {
         Some(Point { cluster_id, at })
     }
 
-    /// Returns a text that names the present point of this cluster's history, for [`Self::lacks_bookmark`]. Unstable.
-    #[doc(hidden)]
+    /// Returns a text that names the present point of this cluster's history, for [`Self::lacks_bookmark`].
     pub fn bookmark(&self) -> Option<String> {
         Some(Marker::History(self.position()?, None).key(self.cluster_id?))
     }
 
-    /// Returns an image with only what bookmarks need. Unstable.
-    #[doc(hidden)]
+    /// Returns an image with only what bookmarks need.
     pub fn history(&self) -> Self {
         let (latest, earlier) = (self.lineage.latest, Arc::clone(&self.lineage.earlier));
         Self {
@@ -155,8 +153,7 @@ fn last_forgotten_index<'a>(
 
 /// What bookmarks show.
 impl Image {
-    /// Returns true if a [`Self::bookmark`] is of this cluster, but not of this image's history. Unstable.
-    #[doc(hidden)]
+    /// Returns true if a [`Self::bookmark`] is of this cluster, but not of this image's history.
     pub fn lacks_bookmark(&self, bookmark: &str) -> bool {
         Point::of_bookmark(bookmark).is_some_and(|point| {
             self.cluster_id == Some(point.cluster_id)
@@ -164,21 +161,18 @@ impl Image {
         })
     }
 
-    /// Returns true if a data directory with these bookmarks has been used with metadata that this cluster lacks. Unstable.
-    #[doc(hidden)]
+    /// Returns true if a data directory with these bookmarks has been used with metadata that this cluster lacks.
     pub fn lacks_any_bookmark(&self, bookmarks: &[impl AsRef<str>]) -> bool {
         bookmarks.iter().any(|it| self.lacks_bookmark(it.as_ref()))
     }
 
-    /// Returns true if neither this cluster nor one that it was recovered from has passed a [bookmark](Self::bookmark). Unstable.
-    #[doc(hidden)]
+    /// Returns true if neither this cluster nor one that it was recovered from has passed a [bookmark](Self::bookmark).
     pub fn has_never_passed(&self, bookmark: &str) -> bool {
         Point::of_bookmark(bookmark).is_some_and(|point| self.place(point) == Place::Foreign)
     }
 
     /// As [`Self::has_never_passed`], but false for another cluster's bookmark unless the image has a recovery point. A recovery below
-    /// feature level 4 keeps none, so that cluster may be an ancestor. Unstable.
-    #[doc(hidden)]
+    /// feature level 4 keeps none, so that cluster may be an ancestor.
     pub fn is_foreign_bookmark(&self, bookmark: &str) -> bool {
         Point::of_bookmark(bookmark).is_some_and(|point| {
             (self.has_recovery_point() || self.cluster_id == Some(point.cluster_id))
@@ -205,8 +199,7 @@ impl Image {
         })
     }
 
-    /// Returns true if a broker has run on another directory since it wrote these bookmarks, and has reported none since. Unstable.
-    #[doc(hidden)]
+    /// Returns true if a broker has run on another directory since it wrote these bookmarks, and has reported none since.
     pub fn has_run_elsewhere(&self, broker: BrokerId, bookmarks: &[String]) -> bool {
         self.index_of_bookmarks(bookmarks)
             .and_then(|found| self.bookmark_after(broker, found))
@@ -221,8 +214,7 @@ impl Image {
         (earlier.point()).is_some_and(|point| self.place(point) == Place::Own)
     }
 
-    /// Returns the history markers among these keys, unless they and this image can all belong to one history. Unstable.
-    #[doc(hidden)]
+    /// Returns the history markers among these keys, unless they and this image can all belong to one history.
     pub fn fork_among<'a>(&self, keys: impl Iterator<Item = &'a str>) -> Option<Fork> {
         let markers = keys.filter_map(|key| {
             let (point, writer) = Point::of_marker(key)?;
@@ -258,8 +250,7 @@ impl Image {
 
     /// Returns true if this cluster lacks a part of `former`'s history, and that may have lost records.
     ///
-    /// Nodes that stop one after another always differ by their last entries, so those alone do not count. Unstable.
-    #[doc(hidden)]
+    /// Nodes that stop one after another always differ by their last entries, so those alone do not count.
     pub fn lacks_history_of(&self, former: &Self) -> bool {
         if (former.point()).is_some_and(|point| self.place(point) != Place::Foreign) {
             return false;

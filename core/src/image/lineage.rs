@@ -16,7 +16,7 @@ use crate::config::Config;
 use crate::ids::{BrokerId, Epoch, Offset, ProposalId};
 use crate::names::TRANSACTIONS_TOPIC;
 use crate::time::Wall;
-use crate::wire::live::ElectedEndRecord;
+use crate::wire::generated::ElectedEndRecord;
 use crate::wire::{Str, Uuid};
 
 /// The runs of commands that the image remembers.
@@ -131,8 +131,7 @@ impl PartitionImage {
 }
 
 impl Image {
-    /// The [bookmark](Self::bookmark) that `highwater recover` leaves. Unstable.
-    #[doc(hidden)]
+    /// The [bookmark](Self::bookmark) that `highwater recover` leaves.
     pub const RECOVERED_BOOKMARK: &str = "recovered";
 
     /// Returns the cluster id that clients see.
@@ -234,8 +233,7 @@ impl Image {
     }
 
     /// Records what is known of each partition's complete replicas. [`Self::recover`] does that too, but it must precede the adoption of
-    /// later objects, which a consistent backup lacks. Unstable.
-    #[doc(hidden)]
+    /// later objects, which a consistent backup lacks.
     pub fn begin_recovery(&mut self) {
         let has_former = self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION;
         for topic in self.topics.values() {
@@ -261,7 +259,7 @@ impl Image {
     /// No ISR is trusted: each partition waits until the controller has compared the logs of all its replicas. Objects stay in the
     /// former cluster's directory. Clients see the former id if `keeps_public_id`, and otherwise `config`'s or the internal one.
     pub fn recover(&mut self, cluster_id: Uuid, keeps_public_id: bool, config: &Config, now: Wall) {
-        let configured = config.cluster_id().map(Str::from);
+        let configured = config.cluster_id.clone();
         self.begin_recovery();
         let recovering = core::mem::take(&mut self.lineage.recovering);
         let lost_directories = core::mem::take(&mut self.lineage.lost_directories);
@@ -314,8 +312,7 @@ impl Image {
         self.forget_store();
     }
 
-    /// Takes a recovered image's leader epochs beyond those of the node's `present` metadata, which may be an earlier attempt's. Unstable.
-    #[doc(hidden)]
+    /// Takes a recovered image's leader epochs beyond those of the node's `present` metadata, which may be an earlier attempt's.
     pub fn skip_epochs_of(&mut self, present: &Self) {
         for topic in self.topics.values_mut().map(Arc::make_mut) {
             for (number, partition) in (0..).zip(&mut topic.partitions) {
@@ -351,7 +348,7 @@ mod tests {
 
     #[test]
     fn a_partition_that_is_added_after_a_recovery_skips_epochs_too() {
-        use crate::wire::live::{PartitionRecord, TopicRecord};
+        use crate::wire::generated::{PartitionRecord, TopicRecord};
 
         let (mut image, topic_id) = (Image::default(), Uuid([1; 16]));
         (image.features).insert(METADATA_VERSION.into(), TAGGED_FIELDS_METADATA_VERSION);

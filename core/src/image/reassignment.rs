@@ -3,14 +3,13 @@
 use alloc::vec::Vec;
 
 use super::state::{Delta, Image, Topic, partition_mut};
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::ids::{BrokerId, Epoch};
 use crate::wire::Uuid;
-use crate::wire::live::ReassignmentRecord;
+use crate::wire::generated::ReassignmentRecord;
 
 /// A reassignment in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Reassignment {
     /// The replicas before it began. Cancelling it restores them.
     pub original: Vec<BrokerId>,
@@ -62,7 +61,7 @@ impl Image {
     }
 
     /// Returns a topic's `min.insync.replicas`, which may exceed its replication factor.
-    pub(crate) fn min_insync_replicas(&self, topic: &Topic, config: &NodeConfig) -> usize {
+    pub(crate) fn min_insync_replicas(&self, topic: &Topic, config: &Config) -> usize {
         let value = self.dynamic(config.broker, &topic.configs, "min.insync.replicas");
         value
             .and_then(|value| value.parse().ok())

@@ -10,7 +10,7 @@ use super::lineage::{CommandId, MAX_RUNS};
 use super::state::Image;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::ids::{BrokerId, MetaIndex};
-use crate::wire::live::LaterMetadataRecord;
+use crate::wire::generated::LaterMetadataRecord;
 use crate::wire::{Str, Uuid};
 
 /// The metadata from which a cluster was recovered.
@@ -67,14 +67,12 @@ impl Image {
             .collect()
     }
 
-    /// Returns true if the cluster was recovered at feature level 4 or later. Unstable.
-    #[doc(hidden)]
+    /// Returns true if the cluster was recovered at feature level 4 or later.
     pub fn has_recovery_point(&self) -> bool {
         self.lineage.recovery_point.is_some()
     }
 
-    /// Returns the cluster that a recovery has made a new cluster of, until that first runs. Unstable.
-    #[doc(hidden)]
+    /// Returns the cluster that a recovery has made a new cluster of, until that first runs.
     pub fn source_of_new_cluster(&self) -> Option<Uuid> {
         let source = self.lineage.recovery_point.as_ref()?.cluster_id;
         (self.lineage.latest.is_none() && self.predecessors().all(|id| id != source))
@@ -87,8 +85,7 @@ impl Image {
         nodes.extend(record.is_reported.then_some(id));
     }
 
-    /// Returns the nodes whose evidence of later metadata the controller has recorded. Unstable.
-    #[doc(hidden)]
+    /// Returns the nodes whose evidence of later metadata the controller has recorded.
     pub fn later_metadata_nodes(&self) -> &BTreeSet<BrokerId> {
         &self.lineage.later_metadata
     }
@@ -98,8 +95,7 @@ impl Image {
         self.lineage.later_metadata.contains(&node) != is_reported
     }
 
-    /// Returns true if `other` lists objects in its own directory that this cluster may not list. Unstable.
-    #[doc(hidden)]
+    /// Returns true if `other` lists objects in its own directory that this cluster may not list.
     pub fn may_lack_objects_of(&self, other: &Self) -> bool {
         let is_ahead = |topic_id, number| {
             let [own, others] =
@@ -113,8 +109,7 @@ impl Image {
                 }))
     }
 
-    /// Describes `other`'s values of the topic configs and the brokers' `log.*` configs in which it differs. Unstable.
-    #[doc(hidden)]
+    /// Describes `other`'s values of the topic configs and the brokers' `log.*` configs in which it differs.
     pub fn differing_configs(&self, other: &Self) -> Vec<String> {
         let (mut found, empty) = (Vec::new(), BTreeMap::new());
         for resource in BTreeSet::from_iter(self.configs.keys().chain(other.configs.keys())) {
@@ -158,7 +153,7 @@ mod tests {
     use crate::ids::ProposalId;
     use crate::image::Delta;
     use crate::remote::Marker;
-    use crate::wire::live::{BookmarkRecord, BrokerRecord, TopicRecord};
+    use crate::wire::generated::{BookmarkRecord, BrokerRecord, TopicRecord};
     use crate::{Config, Wall};
 
     fn apply(image: &mut Image, record: &Record) {

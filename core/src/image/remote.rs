@@ -13,7 +13,7 @@ use crate::ids::{Epoch, MetaIndex, Offset};
 use crate::mutant;
 use crate::remote::segment::{RemoteSegment, UploadId};
 use crate::remote::{ObjectName, RemoteObject, TopicDirectory};
-use crate::wire::live::{RemoteLogRecord, RemoteTopicRecord};
+use crate::wire::generated::{RemoteLogRecord, RemoteTopicRecord};
 use crate::wire::{Str, Uuid};
 
 /// The remote segments of a cluster, at most. A metadata snapshot with all of them must fit into one message.
@@ -142,8 +142,7 @@ impl RemoteLog {
         is_decided && !self.name(at).is_some_and(is_listed)
     }
 
-    /// Returns true if an object is not in the log, although its offsets have not expired. Unstable.
-    #[doc(hidden)]
+    /// Returns true if an object is not in the log, although its offsets have not expired.
     pub fn omits(&self, object: ObjectName) -> bool {
         object.base >= self.first_base() && self.is_orphan(object, Epoch::MAX)
     }
@@ -391,8 +390,7 @@ impl Image {
     }
 
     /// As [`Self::adopt_objects`], and also returns the offsets between them that no object has. Each such gap counts as a lost object,
-    /// and expires with the segment before it. Unstable.
-    #[doc(hidden)]
+    /// and expires with the segment before it.
     pub fn adopt_across_gaps(
         &mut self,
         topic_id: Uuid,
@@ -471,8 +469,7 @@ impl Image {
             })
     }
 
-    /// Returns true if the metadata lists an object in this cluster's directory. Unstable.
-    #[doc(hidden)]
+    /// Returns true if the metadata lists an object in this cluster's directory.
     pub fn has_own_objects(&self) -> bool {
         let mut logs = (self.remote.topics.values()).flat_map(|topic| topic.logs.values());
         logs.any(|log| log.own_objects().next_back().is_some())
@@ -537,8 +534,7 @@ impl Image {
         })
     }
 
-    /// Returns true if a key is a topic's directory that this metadata has never had. Unstable.
-    #[doc(hidden)]
+    /// Returns true if a key is a topic's directory that this metadata has never had.
     pub fn is_unknown_directory(&self, key: &str) -> bool {
         TopicDirectory::parse(key).is_some_and(|directory| {
             self.remote_generation(directory.topic_id) != Some(directory.generation)

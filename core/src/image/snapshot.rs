@@ -18,7 +18,7 @@ use crate::command::{RECOVERY_METADATA_VERSION, Record, is_known};
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant;
 use crate::security::Security;
-use crate::wire::live::image_snapshot::{
+use crate::wire::generated::image_snapshot::{
     ImageSnapshot, SnapshotBroker, SnapshotConfig, SnapshotEligibleLeaders, SnapshotEndpoint,
     SnapshotFeature, SnapshotName, SnapshotPartition, SnapshotProposal, SnapshotReassignment,
     SnapshotResource, SnapshotTopic,

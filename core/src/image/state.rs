@@ -13,8 +13,8 @@ use crate::command::{Command, RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, MetaIndex, ProposalId};
 use crate::security::Security;
-use crate::wire::live::broker_record::BrokerEndpoint;
-use crate::wire::live::{BrokerRecord, ConfigRecord, PartitionChangeRecord, PartitionRecord};
+use crate::wire::generated::broker_record::BrokerEndpoint;
+use crate::wire::generated::{BrokerRecord, ConfigRecord, PartitionChangeRecord, PartitionRecord};
 use crate::wire::{Str, Uuid};
 use crate::{mutant, older_releases};
 
@@ -155,7 +155,6 @@ impl Image {
     ///
     /// # Panics
     /// If `index` is not the next: a gap in the metadata log is a bug of whoever delivers it.
-    #[doc(hidden)]
     pub fn apply_command(&mut self, index: MetaIndex, command: &Command) -> Delta {
         assert_eq!(index.0, self.index.0 + 1, "the metadata log has a gap");
         let on_another = command.base.is_some_and(|base| base != self.index);

@@ -6,7 +6,7 @@ use super::configs::ResourceType;
 use super::state::{Delta, Image};
 use crate::command::Record;
 use crate::remote::Marker;
-use crate::wire::live::ConfigRecord;
+use crate::wire::generated::ConfigRecord;
 use crate::wire::{Str, Uuid};
 
 /// The config of all brokers that has the id of the cluster's object store. The controller sets it, and an operator can change it.
@@ -30,16 +30,14 @@ impl Image {
         Uuid::parse(of_all_brokers.get(STORE_ID)?.trim())
     }
 
-    /// Returns the key of the marker that shows a store to be the cluster's, if the metadata records one. Unstable.
-    #[doc(hidden)]
+    /// Returns the key of the marker that shows a store to be the cluster's, if the metadata records one.
     pub fn store_marker(&self) -> Option<String> {
         Some(Marker::Store(self.store_id()?).key(self.cluster_id?))
     }
 
-    /// Gives a recovered image the store of the `former` one. The store then needs the new [`Self::store_marker`]. Unstable.
+    /// Gives a recovered image the store of the `former` one. The store then needs the new [`Self::store_marker`].
     ///
     /// If the former image records no store, one in which the recovery `has_found_objects` gets the cluster's id.
-    #[doc(hidden)]
     pub fn keep_store_of(&mut self, former: &Self, has_found_objects: bool) {
         let new_id = self.cluster_id.filter(|_| has_found_objects);
         if let Some(id) = former.store_id().or(new_id) {
@@ -47,16 +45,14 @@ impl Image {
         }
     }
 
-    /// Returns the internal ids of the replaced clusters whose objects are watched. Unstable.
-    #[doc(hidden)]
+    /// Returns the internal ids of the replaced clusters whose objects are watched.
     pub fn predecessors(&self) -> impl Iterator<Item = Uuid> + '_ {
         let of_all_brokers = self.configs.get(&(ResourceType::Broker, Str::default()));
         let list = of_all_brokers.and_then(|configs| configs.get(PREDECESSORS));
         (list.into_iter()).flat_map(|list| list.split(',').filter_map(|id| Uuid::parse(id.trim())))
     }
 
-    /// Records that a recovered image replaces the `former` one. Unstable.
-    #[doc(hidden)]
+    /// Records that a recovered image replaces the `former` one.
     pub fn succeed(&mut self, former: &Self) {
         let ids = former.predecessors().chain(former.cluster_id);
         let list = alloc::vec::Vec::from_iter(ids.map(|id| alloc::format!("{id}"))).join(",");

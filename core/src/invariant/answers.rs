@@ -24,7 +24,6 @@ pub struct Unanswered {
 
 impl Unanswered {
     /// The node is told something.
-    #[doc(hidden)]
     pub fn on_event(&mut self, event: &Event) {
         self.lost = None;
         match event {
@@ -41,7 +40,6 @@ impl Unanswered {
     }
 
     /// The node wants something.
-    #[doc(hidden)]
     pub fn on_effect(&mut self, effect: &Effect) {
         match effect {
             Effect::Reply(id, _) => {

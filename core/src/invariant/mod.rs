@@ -7,7 +7,6 @@ pub mod deep;
 pub mod delivery;
 pub mod fast;
 pub mod history;
-#[doc(hidden)]
 pub mod progress;
 pub mod replicas;
 pub mod rest;

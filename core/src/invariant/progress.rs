@@ -1,4 +1,4 @@
-//! Lists the work that a node has yet to do, and the partitions that this work needs. Unstable.
+//! Lists the work that a node has yet to do, and the partitions that this work needs.
 //!
 //! The simulator fails a seed if the same work stays listed for too long while it has what it needs.
 

@@ -45,8 +45,7 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
     }
 }
 
-/// Returns the requests that a broker has sent to itself and that wait, with their deadlines. Unstable.
-#[doc(hidden)]
+/// Returns the requests that a broker has sent to itself and that wait, with their deadlines.
 pub fn internal_waits(node: &Node) -> Vec<(ReqId, Time)> {
     let own = node.parked().filter(|id| id.conn == ConnId::OWN);
     own.filter_map(|id| Some((id, node.due(&TimerId::Park(id))?)))

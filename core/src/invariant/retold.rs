@@ -19,7 +19,6 @@ pub struct Retold {
 
 impl Retold {
     /// The node wants something.
-    #[doc(hidden)]
     pub fn on_effect(&mut self, effect: &Effect) {
         if let Effect::Append(append) = effect {
             self.groups.on_append(append);

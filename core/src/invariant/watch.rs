@@ -25,7 +25,6 @@ pub struct Watch {
 
 impl Watch {
     /// The node is told something.
-    #[doc(hidden)]
     pub fn on_event(&mut self, event: &Event) {
         match event {
             Event::Request(id, _) => {
@@ -40,7 +39,6 @@ impl Watch {
     }
 
     /// The node wants something.
-    #[doc(hidden)]
     pub fn on_effect(&mut self, effect: &Effect) {
         // What comes for who has gone meanwhile is of no harm.
         if let Effect::Reply(id, _) = effect

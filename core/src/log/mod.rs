@@ -21,7 +21,6 @@ use crate::records::{Batch, Header, Marker};
 
 pub use compaction::{Compaction, Rules, Source};
 pub use epochs::Epochs;
-#[doc(hidden)]
 pub use offset_index::OffsetIndex;
 pub(crate) use outcomes::Outcomes;
 pub use producers::{Marked, Producers, Sequenced, Verdict};

@@ -10,7 +10,7 @@ const VERSION: i16 = 0;
 const CRC_LEN: usize = 4;
 const ENTRY_LEN: usize = 24;
 
-/// Batch boundaries of one segment, in order. Unstable.
+/// Batch boundaries of one segment, in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetIndex(pub Vec<IndexEntry>);
 

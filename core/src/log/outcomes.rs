@@ -10,7 +10,7 @@ use alloc::collections::BTreeMap;
 
 use super::Log;
 use crate::ids::Offset;
-use crate::wire::live::log_checkpoint::CheckpointOutcome;
+use crate::wire::generated::log_checkpoint::CheckpointOutcome;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Outcome {

@@ -60,14 +60,12 @@ impl Scrub {
         self.batch = (self.from, position);
     }
 
-    /// Starts at the batch of an index entry. Unstable.
-    #[doc(hidden)]
+    /// Starts at the batch of an index entry.
     pub fn start_at_entry(&mut self, entry: &super::IndexEntry) {
         self.batch = (entry.offset, entry.position);
     }
 
-    /// Returns the base offset and the position of the batch that is being checked. Unstable.
-    #[doc(hidden)]
+    /// Returns the base offset and the position of the batch that is being checked.
     pub fn current_batch(&self) -> (Offset, u64) {
         self.batch
     }

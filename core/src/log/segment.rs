@@ -174,8 +174,7 @@ impl Segment {
         self.index.iter()
     }
 
-    /// Returns true if its index is in a file. Unstable.
-    #[doc(hidden)]
+    /// Returns true if its index is in a file.
     pub fn has_index_file(&self) -> bool {
         self.has_index_file
     }

@@ -147,8 +147,7 @@ impl Segments {
         }
     }
 
-    /// Returns the segment with this name. Unstable.
-    #[doc(hidden)]
+    /// Returns the segment with this name.
     pub fn get(&self, id: SegmentId) -> Option<&Segment> {
         Some(self.holding(id.base)).filter(|segment| segment.id() == id)
     }

@@ -9,7 +9,7 @@ use super::Aborted;
 use crate::ids::SegmentId;
 use crate::mutant;
 use crate::read_plan::IndexPiece;
-use crate::wire::live::AbortedTxn;
+use crate::wire::generated::AbortedTxn;
 use crate::wire::{Message, Reader, Writer};
 
 /// Transactions that are read together.

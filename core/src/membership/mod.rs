@@ -10,16 +10,16 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
+use crate::command::{FEATURES, LATEST_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::protocol::Control;
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
 use crate::turn::{Call, Turn};
-use crate::wire::live::broker_heartbeat_request::{
+use crate::wire::generated::broker_heartbeat_request::{
     CorruptLog, ElectableLog, LastCopy, LeaderlessLog, OfflineTopic,
 };
-use crate::wire::live::broker_registration_request::{Feature, Listener};
-use crate::wire::live::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
+use crate::wire::generated::broker_registration_request::{Feature, Listener};
+use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
 use crate::wire::{Str, Uuid};
 use crate::{mutant, older_releases};
 
@@ -139,7 +139,7 @@ fn heartbeat(turn: &Turn<'_>, broker_epoch: i64) -> BrokerHeartbeatRequest {
         has_later_metadata: later_metadata == Some(true),
         has_no_later_metadata: later_metadata == Some(false),
         current_metadata_offset: turn.image.index.0 as i64,
-        max_metadata_version: turn.options.max_metadata_version,
+        max_metadata_version: LATEST_METADATA_VERSION,
         ..BrokerHeartbeatRequest::default()
     }
 }
@@ -178,7 +178,7 @@ fn registration(
         port: at.port,
         ..Listener::default()
     });
-    let features = turn.options.features().map(|known| Feature {
+    let features = FEATURES.iter().map(|known| Feature {
         name: Str::from_static(known.name),
         min_supported_version: *known.levels.start(),
         max_supported_version: *known.levels.end(),

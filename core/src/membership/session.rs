@@ -14,13 +14,13 @@ use core::time::Duration;
 use crate::error::ErrorCode;
 use crate::ids::{MetaIndex, ProposalId};
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::quorum::QuorumRole;
 use crate::replica::{Replicas, SessionState};
 use crate::time::{Time, TimerId};
 use crate::turn::{SuspectNodes, Turn};
 use crate::wire::Uuid;
-use crate::wire::live::BrokerHeartbeatResponse;
+use crate::wire::generated::BrokerHeartbeatResponse;
 
 /// What this broker knows of its session. Equality and hash see all of it but instants.
 #[derive(Clone, Debug)]
@@ -97,7 +97,7 @@ impl Session {
     /// The controller does not register this broker.
     pub(crate) fn on_refused(&mut self, turn: &mut Turn<'_>, code: i16) {
         if self.refused.replace(code) != Some(code) {
-            turn.note(Note::RegistrationRefused { code });
+            turn.notice(Notice::RegistrationRefused { code });
         }
     }
 

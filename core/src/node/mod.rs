@@ -12,13 +12,12 @@ use core::time::Duration;
 
 use crate::broker::{Broker, assertions};
 use crate::command::Record;
-use crate::config::{Boot, Config, NodeConfig};
+use crate::config::{Boot, Config};
 use crate::effect::{Effect, Outbox};
 use crate::event::{Event, MetaEvent, Outcome};
 use crate::ids::ReadId;
 use crate::image::Image;
-use crate::note::Notice;
-use crate::options::Options;
+use crate::limit_cap::LimitCap;
 use crate::quorum::{QuorumMember, QuorumRole};
 use crate::scan::Scanned;
 use crate::time::{Now, Time, TimerId, Timers};
@@ -41,8 +40,8 @@ const KEPT_QUEUE_LEN: usize = 1024;
 /// A node. All of its state is plain data, so that a model can copy, compare and store it.
 #[derive(Clone, Debug)]
 pub struct Node {
-    config: Arc<NodeConfig>,
-    options: Options,
+    config: Arc<Config>,
+    limit_cap: LimitCap,
     boot: Arc<Boot>,
     image: Arc<Image>,
     quorum: QuorumRole,
@@ -63,8 +62,6 @@ pub struct Node {
     /// The metadata has shown the registration of this process.
     was_registered: bool,
     pub(crate) is_replaced: bool,
-    /// The notices that a driver of release 0.3.0 has yet to take.
-    pub(crate) notices: Vec<Notice>,
     /// Empty between turns: kept for its room.
     next: VecDeque<Next>,
 }
@@ -99,31 +96,24 @@ impl core::hash::Hash for Node {
 }
 
 impl Node {
-    /// Returns a node that waits for the metadata log. Unstable.
+    /// Returns a node that waits for the metadata log.
     ///
     /// `incarnations` names the earlier processes on this data directory: the last one that is known to have registered, and all that
     /// started later. If the controller has registered another since, the directory is an old copy, and counts as a replaced disk.
     /// `limit_cap` lowers internal limits, so that a small test reaches them.
-    #[doc(hidden)]
     pub fn start(
         config: Config,
         boot: Boot,
         incarnations: Vec<Uuid>,
         limit_cap: Option<core::num::NonZeroUsize>,
     ) -> Self {
-        let options = Options {
-            limit_cap,
-            ..Options::default()
-        };
-        Self::for_driver(config, boot, options).after_incarnations(incarnations)
-    }
-
-    pub(crate) fn for_driver(config: Config, boot: Boot, options: Options) -> Self {
         let has_caught_up = false;
         mutant!(AuthorizeBeforeLoad => has_caught_up = true);
+        let mut broker = Broker::default();
+        broker.session.incarnations = incarnations;
         Self {
-            config: Arc::new(NodeConfig::new(config)),
-            options,
+            config: Arc::new(config),
+            limit_cap: LimitCap(limit_cap),
             boot: Arc::new(boot),
             image: Arc::new(Image::default()),
             quorum: QuorumRole::default(),
@@ -138,32 +128,22 @@ impl Node {
             remote_reads: RemoteReads::default(),
             admitted: Admitted::default(),
             has_caught_up,
-            broker: Broker::default(),
+            broker,
             counters: Counters::default(),
             was_registered: false,
             is_replaced: false,
-            notices: Vec::new(),
             next: VecDeque::new(),
         }
     }
 
-    /// Names the earlier processes on this data directory: the last one that is known to have registered, and all that started later.
-    /// If the controller has registered another since, the directory is an old copy, and counts as a replaced disk.
-    pub fn after_incarnations(mut self, incarnations: Vec<Uuid>) -> Self {
-        self.broker.session.incarnations = incarnations;
-        self
-    }
-
-    /// Says that the cluster was recovered, and at which index of the metadata the data directory was last used. Unstable.
-    #[doc(hidden)]
+    /// Says that the cluster was recovered, and at which index of the metadata the data directory was last used.
     pub fn after_recovery(mut self, index: Option<u64>) -> Self {
         self.broker.session.recovered_at = index;
         self
     }
 
     /// Gives the [bookmarks](Image::bookmark) that earlier processes have left in the data directory. `is_put_back`: one of them has found
-    /// that the broker [had run elsewhere](Image::has_run_elsewhere), and has not compared all logs. Unstable.
-    #[doc(hidden)]
+    /// that the broker [had run elsewhere](Image::has_run_elsewhere), and has not compared all logs.
     pub fn after_bookmarks(
         mut self,
         bookmarks: Vec<alloc::string::String>,
@@ -190,8 +170,7 @@ impl Node {
         )
     }
 
-    /// Handles one event completely, and appends its effects to `out`. Unstable: see the module `live`.
-    #[doc(hidden)]
+    /// Handles one event completely, and appends its effects to `out`.
     pub fn step(&mut self, now: Now, event: Event, out: &mut Outbox) {
         // A model fires timers at any time, so the time of such a firing says nothing about a pause.
         if !matches!(event, Event::Timer(_) | Event::CaughtUp) {
@@ -348,7 +327,7 @@ impl Node {
         let mut turn = Turn {
             now,
             config: &self.config,
-            options: self.options,
+            limit_cap: self.limit_cap,
             boot: &self.boot,
             image: &self.image,
             quorum: self.quorum,

@@ -73,8 +73,7 @@ impl Node {
     }
 
     /// Returns true if a read must return its batches as they are stored. Decompression changes the CRC, by which replicas are
-    /// compared. Unstable.
-    #[doc(hidden)]
+    /// compared.
     pub fn needs_stored_batches(&self, read: ReadId) -> bool {
         self.reader.is_comparison(read)
     }
@@ -141,8 +140,7 @@ impl Node {
         }
     }
 
-    /// Returns the bytes that the scrubber's pass has yet to read, and those of a whole pass, unless the scrubber is off. Unstable.
-    #[doc(hidden)]
+    /// Returns the bytes that the scrubber's pass has yet to read, and those of a whole pass, unless the scrubber is off.
     pub fn scrub_progress(&self) -> Option<(u64, u64)> {
         let replicas = &self.broker.replicas;
         (self.config.scrub_interval_ms > 0)
@@ -150,8 +148,7 @@ impl Node {
     }
 
     /// Counts this node's findings of each kind that a node can know, and the bytes of its quarantined directories. What the data directory
-    /// shows is left out until the driver has listed it. Unstable.
-    #[doc(hidden)]
+    /// shows is left out until the driver has listed it.
     pub fn finding_counts(&self) -> (Vec<(Kind, usize)>, Option<u64>) {
         let (evidence, replicas) = (&self.evidence, &self.broker.replicas);
         let findings = health::Findings {
@@ -218,15 +215,12 @@ impl Node {
         &self.image
     }
 
-    /// Returns true once the metadata has all changes from before the node's start. Unstable.
-    #[doc(hidden)]
+    /// Returns true once the metadata has all changes from before the node's start.
     pub fn has_caught_up(&self) -> bool {
         self.has_caught_up
     }
 
     /// Returns true if the broker [had run elsewhere](Image::has_run_elsewhere) since it wrote its logs. Valid once it has registered.
-    /// Unstable.
-    #[doc(hidden)]
     pub fn was_put_back(&self) -> bool {
         self.broker.session.is_put_back
     }
@@ -258,7 +252,7 @@ impl Node {
 
     /// Checks that no share fetch waits for a record or a read that it could have.
     pub(crate) fn check_share_fetches(&self) -> Result<(), String> {
-        (self.broker.shares).check_fetches(&self.park, self.broker.replicas.table(), self.options)
+        (self.broker.shares).check_fetches(&self.park, self.broker.replicas.table(), self.limit_cap)
     }
 
     pub(crate) fn shares(&self) -> &crate::share::Shares {

@@ -4,8 +4,8 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use crate::wire::live::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Row;
-use crate::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
+use crate::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Row;
+use crate::wire::generated::list_share_records_response::{ListedPartition, ListedRecord};
 
 /// Returns the partition whose records the old command line asks for, if it does.
 pub(crate) fn peeked_partition(index: i32) -> Option<i32> {

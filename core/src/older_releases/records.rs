@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::mem::take;
 
 use crate::command::Record;
-use crate::wire::live::{ConfigRecord, LastCopyLostRecord};
+use crate::wire::generated::{ConfigRecord, LastCopyLostRecord};
 use crate::wire::{Str, Uuid};
 
 const ANNOTATION: i8 = 127;

@@ -7,9 +7,9 @@
 use alloc::vec::Vec;
 use core::mem::take;
 
-use crate::wire::live::broker_heartbeat_request::{CorruptLog, ElectableLog, LeaderlessLog};
-use crate::wire::live::broker_report::ReportedLog;
-use crate::wire::live::{BrokerHeartbeatRequest, BrokerRegistrationRequest, BrokerReport};
+use crate::wire::generated::broker_heartbeat_request::{CorruptLog, ElectableLog, LeaderlessLog};
+use crate::wire::generated::broker_report::ReportedLog;
+use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest, BrokerReport};
 use crate::wire::{Message, Reader, Uuid, Writer};
 
 const REPORT_VERSION: i16 = 0;

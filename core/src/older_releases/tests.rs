@@ -3,8 +3,8 @@ use alloc::vec::Vec;
 
 use super::*;
 use crate::command::Record;
-use crate::wire::live::broker_heartbeat_request::{CorruptLog, ElectableLog, LeaderlessLog};
-use crate::wire::live::{
+use crate::wire::generated::broker_heartbeat_request::{CorruptLog, ElectableLog, LeaderlessLog};
+use crate::wire::generated::{
     BrokerHeartbeatRequest, BrokerRecord, BrokerRegistrationRequest, ClusterRecord,
     LastCopyLostRecord,
 };

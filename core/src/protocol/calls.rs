@@ -9,8 +9,8 @@ use super::{Body, EXPANSION, Response};
 use crate::ids::{Epoch, Offset};
 use crate::protocol::{Client, Request};
 use crate::records::{Batch, check_stored};
-use crate::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use crate::wire::live::{FetchRequest, FetchResponse, ListOffsetsRequest};
+use crate::wire::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use crate::wire::generated::{FetchRequest, FetchResponse, ListOffsetsRequest};
 use crate::wire::{Message, Reader, Records, Request as _, Str, Uuid, WireError, Writer};
 
 /// What answers a call.
@@ -57,7 +57,6 @@ pub struct FetchedPartition {
 
 impl Fetched {
     /// Takes a response apart and checks its batches.
-    #[doc(hidden)]
     pub fn from_response(response: FetchResponse) -> Self {
         let mut partitions = Vec::new();
         for topic in response.responses {

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use crate::error::ErrorCode;
 use crate::log::Aborted;
 use crate::read_plan::ReadPlan;
-use crate::wire::live::fetch_response::AbortedTransaction;
-use crate::wire::live::{FetchResponse, ShareFetchResponse};
+use crate::wire::generated::fetch_response::AbortedTransaction;
+use crate::wire::generated::{FetchResponse, ShareFetchResponse};
 use crate::wire::{Message, Records};
 
 /// The first version whose clients retry after KAFKA_STORAGE_ERROR.
@@ -16,7 +16,7 @@ const KNOWS_STORAGE_ERROR: i16 = 6;
 /// A fetch's answer: a response in which `Records::External { token }` stands for the bytes that `plans[token]`
 /// yields.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct FetchReply<R = crate::wire::generated::FetchResponse> {
+pub struct FetchReply<R = FetchResponse> {
     /// The response, all but the record bytes.
     pub response: R,
     /// Where the record bytes are.

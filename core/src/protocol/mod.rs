@@ -9,7 +9,7 @@ mod throttle;
 
 pub(crate) use calls::list_offsets_call;
 pub use calls::{Answer, Fetched, FetchedPartition};
-pub use fetch::RecordsResponse;
+pub use fetch::{FetchReply, RecordsResponse};
 pub(crate) use fetch::{LONG_LOCK_MS, passed_over};
 pub use produce::{Produce, ProducePartition, ProduceTopic};
 pub use table::{APIS, Api, Body, Control, Response};
@@ -23,9 +23,6 @@ use crate::ids::ReqId;
 use crate::mutant;
 use crate::security::Identity;
 use crate::wire::{Reader, Str, Uuid, WireError};
-
-/// A response whose record bytes the driver reads. The struct's own default is the response of release 0.3.0.
-pub type FetchReply<R = crate::wire::live::FetchResponse> = fetch::FetchReply<R>;
 
 /// The API with this key, if it is served to who asks.
 pub fn served(key: i16, origin: Origin) -> Option<Api> {
@@ -115,7 +112,7 @@ pub enum Reply {
     /// Nothing is sent (a produce with acks=0), but the request is done with.
     Nothing,
     /// As `Fetch`, for a share group.
-    ShareFetch(FetchReply<crate::wire::live::ShareFetchResponse>),
+    ShareFetch(FetchReply<crate::wire::generated::ShareFetchResponse>),
 }
 
 /// Bytes of decoded structures that one byte of a request may stand for. Generous for honest requests,

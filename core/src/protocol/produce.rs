@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use crate::error::ErrorCode;
 use crate::records::{Batch, Compression, check_client};
-use crate::wire::live::ProduceRequest;
-use crate::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
+use crate::wire::generated::ProduceRequest;
+use crate::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use crate::wire::{Message, Records, Str, Uuid, WireError, Writer};
 
 /// The first version that takes zstd (KIP-110): whoever speaks an older one may not be able to read it.
@@ -46,7 +46,6 @@ pub struct ProducePartition {
 
 impl Produce {
     /// Checks the batches of a request.
-    #[doc(hidden)]
     pub fn from_request(version: i16, request: ProduceRequest) -> Self {
         let batch = |records: Option<Records>| match records {
             Some(Records::Inline(bytes)) => {

@@ -2,7 +2,7 @@
 
 use super::Refuse;
 use crate::error::ErrorCode;
-use crate::wire::live::{
+use crate::wire::generated::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, AddRaftVoterResponse,
     AllocateProducerIdsResponse, AlterClientQuotasResponse, AlterConfigsResponse,
     AlterPartitionReassignmentsResponse, AlterPartitionResponse, AlterRemoteLogsResponse,

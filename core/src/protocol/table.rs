@@ -8,7 +8,7 @@ use alloc::boxed::Box;
 use super::Produce;
 use crate::error::ErrorCode;
 use crate::wire;
-use crate::wire::live::{
+use crate::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
     AllocateProducerIdsRequest, AlterClientQuotasRequest, AlterConfigsRequest,
     AlterPartitionReassignmentsRequest, AlterPartitionRequest, AlterRemoteLogsRequest,

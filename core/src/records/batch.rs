@@ -199,8 +199,7 @@ impl Header {
         self.count == 0 && !self.has_producer() && !self.is_control()
     }
 
-    /// Returns true if compaction may have rewritten the batch, so that it can differ between replicas. Unstable.
-    #[doc(hidden)]
+    /// Returns true if compaction may have rewritten the batch, so that it can differ between replicas.
     pub fn may_be_compacted(&self) -> bool {
         self.count <= self.last_offset_delta
             || self.delete_horizon().is_some()

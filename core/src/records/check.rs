@@ -62,8 +62,7 @@ fn look_inside(batch: Batch) -> Option<Batch> {
 }
 
 impl Batch {
-    /// Notes the timestamps and keys of the batch's records, and corrects its max timestamp. Unstable.
-    #[doc(hidden)]
+    /// Notes the timestamps and keys of the batch's records, and corrects its max timestamp.
     pub fn with_summary(self, summary: &RecordSummary) -> Self {
         let batch = Self {
             min_timestamp: summary.min_timestamp,
@@ -79,8 +78,7 @@ impl Batch {
         }
     }
 
-    /// Keeps `guard` alive for as long as any clone of the batch's bytes exists. Unstable.
-    #[doc(hidden)]
+    /// Keeps `guard` alive for as long as any clone of the batch's bytes exists.
     pub fn with_guard(self, guard: impl Send + 'static) -> Self {
         struct Guarded<G>(Bytes, G);
         impl<G> AsRef<[u8]> for Guarded<G> {

@@ -11,7 +11,7 @@ pub(crate) const NO_TIMESTAMP: i64 = -1;
 const MAX_VARINT_BYTES: usize = 5;
 const MAX_VARLONG_BYTES: usize = 10;
 
-/// The uncompressed records of a batch, in memory or from a decoder. Unstable.
+/// The uncompressed records of a batch, in memory or from a decoder.
 pub trait RecordSource {
     /// Returns the next bytes: at least ten, unless fewer are left.
     fn peek(&mut self) -> &[u8];
@@ -41,7 +41,7 @@ impl RecordSource for &[u8] {
     }
 }
 
-/// What the records of a batch have in common. Unstable.
+/// What the records of a batch have in common.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct RecordSummary {
     /// The least timestamp of the records that have one, in milliseconds.

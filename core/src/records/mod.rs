@@ -18,6 +18,5 @@ pub use check::{check_client, check_stored, crc};
 pub use control::Marker;
 pub(crate) use demands::Demands;
 pub(crate) use inside::{NO_TIMESTAMP, RecordInfo, record_infos};
-#[doc(hidden)]
 pub use inside::{RecordSource, RecordSummary};
 pub use walk::{Range, Step, Walk};

@@ -76,10 +76,8 @@ impl Marker {
     }
 }
 
-/// Several histories of a cluster that have used its directory in the object store. Unstable.
-#[doc(hidden)]
+/// Several histories of a cluster that have used its directory in the object store.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Fork {
     /// The keys of the markers that the image descends from.
     pub own_markers: Vec<String>,
@@ -87,20 +85,17 @@ pub struct Fork {
     pub other_markers: Vec<String>,
 }
 
-/// Returns the key of the directory with a cluster's markers. Unstable.
-#[doc(hidden)]
+/// Returns the key of the directory with a cluster's markers.
 pub fn marker_directory(cluster_id: Uuid) -> String {
     Marker::directory(cluster_id)
 }
 
-/// Returns the key of the marker which says that the cluster `former` was recovered as `successor`. Unstable.
-#[doc(hidden)]
+/// Returns the key of the marker which says that the cluster `former` was recovered as `successor`.
 pub fn successor_marker(former: Uuid, successor: Uuid) -> String {
     Marker::Successor(successor).key(former)
 }
 
-/// Returns the recovered cluster that a key names, if it is a [`successor_marker`]. Unstable.
-#[doc(hidden)]
+/// Returns the recovered cluster that a key names, if it is a [`successor_marker`].
 pub fn successor_in(key: &str) -> Option<Uuid> {
     match Marker::parse(key)? {
         Marker::Successor(id) => Some(id),

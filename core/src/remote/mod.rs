@@ -23,7 +23,6 @@ use crate::wire::generated::RemoteSegmentIndex;
 use crate::wire::generated::remote_segment_index::RemoteAborted;
 
 pub use keys::{ObjectName, TopicDirectory};
-#[doc(hidden)]
 pub use markers::{Fork, marker_directory, successor_in, successor_marker};
 pub(crate) use markers::{Marker, Position, Scope, Unused};
 pub use object::{Chunk, FOOTER_LEN, ObjectIndex, ObjectWriter, index_len};
@@ -32,7 +31,6 @@ pub(crate) use segment::{RemoteSegment, UploadId};
 
 /// The purpose of a [`RemoteOp`]. The driver returns it with the result.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[non_exhaustive]
 pub enum RemoteId {
     /// An upload of a log's segment, in this generation of its topic's tiering.
     Upload(LogId, MetaIndex, UploadId),
@@ -70,8 +68,6 @@ pub enum RemoteOp {
     /// Returns an object's [`RemoteDone::Checkpoint`].
     ReadCheckpoint(RemoteObject),
     /// Returns the keys of the objects and directories in a directory, as [`RemoteDone::Listed`].
-    ///
-    /// For a driver of release 0.3.0 with [`Options::writes_markers`](crate::Options::writes_markers), the key can be that of a [marker](Self::marker) instead.
     List(String),
     /// Deletes objects, and directories with all that they contain. Returns [`RemoteDone::Deleted`].
     Delete(Vec<String>),
@@ -149,7 +145,6 @@ pub struct RemoteError {
 
 /// The kinds of [`RemoteError`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[non_exhaustive]
 pub enum Cause {
     /// The store cannot be reached, is too slow, or returns an error of its own.
     Unavailable,

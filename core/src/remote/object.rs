@@ -336,8 +336,7 @@ impl ObjectIndex {
         })
     }
 
-    /// Returns an empty batch with the leader epoch of `offset`, which the index knows even if compaction has removed the record. Unstable.
-    #[doc(hidden)]
+    /// Returns an empty batch with the leader epoch of `offset`, which the index knows even if compaction has removed the record.
     pub fn placeholder(&self, offset: Offset) -> RemoteRecords {
         let epoch = (self.index.epochs.iter()).rfind(|one| one.start_offset <= offset);
         RemoteRecords {

@@ -15,7 +15,7 @@ use crate::error::Lack;
 use crate::ids::{LogId, SegmentId};
 use crate::log::Log;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 
@@ -104,7 +104,7 @@ impl DiskHealth {
         self.once_corrupt.insert(partition.id);
         // The controller must know before it removes another replica.
         turn.arm(TimerId::Heartbeat, Duration::ZERO);
-        turn.note(Note::LogRotten {
+        turn.notice(Notice::LogRotten {
             folder: partition.folder(),
             segment: segment.base,
             position,
@@ -132,7 +132,7 @@ impl DiskHealth {
 impl DiskHealth {
     pub(super) fn suspend(&mut self, turn: &mut Turn<'_>, partition: &mut Partition, lack: Lack) {
         if partition.suspend(lack) && lack != Lack::Sync {
-            turn.note(Note::LogSuspended {
+            turn.notice(Notice::LogSuspended {
                 log: partition.id,
                 folder: partition.folder(),
                 lack,
@@ -155,7 +155,7 @@ impl DiskHealth {
             return;
         };
         if lack != Lack::Sync {
-            turn.note(Note::LogResumed {
+            turn.notice(Notice::LogResumed {
                 log: id,
                 folder: partition.folder(),
             });
@@ -222,7 +222,7 @@ impl DiskHealth {
         self.end_hang(turn, table, following);
         if table.partition(id).suspension() == Some(Lack::Sync) {
             let folder = table.partition(id).folder();
-            turn.note(Note::LogResumed { log: id, folder });
+            turn.notice(Notice::LogResumed { log: id, folder });
             self.resume(turn, table, following, id);
         }
         Self::await_fsync(turn, table.partition(id));
@@ -243,7 +243,7 @@ impl DiskHealth {
             return;
         }
         let lack = Lack::Sync;
-        turn.note(Note::LogSuspended {
+        turn.notice(Notice::LogSuspended {
             log: partition.id,
             folder: partition.folder(),
             lack,
@@ -264,7 +264,7 @@ impl DiskHealth {
             (partition.log().is_some() || partition.is_opening() && !is_starting)
                 && !partition.is_suspended()
         });
-        turn.note(Note::DiskHangs { logs: logs.len() });
+        turn.notice(Notice::DiskHangs { logs: logs.len() });
         self.is_hanging = true;
         for id in logs {
             turn.timers.disarm(&TimerId::Flush(id));
@@ -299,7 +299,7 @@ impl DiskHealth {
         if !core::mem::take(&mut self.is_hanging) {
             return;
         }
-        turn.note(Note::DiskGoesOn);
+        turn.notice(Notice::DiskGoesOn);
         for id in table.select(|partition| partition.suspension() == Some(Lack::Sync)) {
             self.resume(turn, table, following, id);
         }

@@ -2,10 +2,6 @@
 //!
 //! This module decides what a transition does to the replica, and produces no outputs. The callers in `Replicas` start the
 //! file operations and notify the controller and the waiting requests.
-//!
-//! Five parts of the state are public fields of [`Partition`], and stay there for compatibility. They are deprecated, so that
-//! the compiler reports any use of them outside this module.
-#![expect(deprecated, reason = "this module owns the deprecated fields")]
 
 use crate::ids::Offset;
 
@@ -60,7 +56,6 @@ use crate::mutant;
 /// - A `Failed` replica has no role, is not suspended, and is not stepping down.
 /// - A replica that is stepping down has no role.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Phase {
     /// The log is being opened and recovered, at startup or after a truncation or a quarantine.
     Opening,

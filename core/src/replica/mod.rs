@@ -16,7 +16,6 @@
 //! A part reports changes to the rest of the broker as a [`Change`](crate::turn::Change).
 
 mod append;
-mod deprecated;
 mod disk_health;
 mod following;
 mod history;

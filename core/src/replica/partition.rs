@@ -34,20 +34,15 @@ pub struct Partition {
     /// Settings of the topic.
     pub settings: Settings,
     /// The state of the log.
-    #[deprecated(note = "use `state()` or `phase()`")]
-    pub state: State,
+    pub(super) state: State,
     /// Whether the replica leads or follows.
-    #[deprecated(note = "use `role()`, `leader_mut()` or `phase()`")]
-    pub role: Role,
+    pub(super) role: Role,
     /// Why the replica rejects appends for now.
-    #[deprecated(note = "use `suspension()`")]
-    pub suspended: Option<Lack>,
+    pub(super) suspended: Option<Lack>,
     /// The replica stayed in the ISR through an unclean shutdown, and may lack committed records.
-    #[deprecated(note = "use `is_unverified()`")]
-    pub unproven: bool,
+    pub(super) unproven: bool,
     /// Even an [urgent](crate::Append::urgent) append found no disk space.
-    #[deprecated(note = "use `takes_urgent()`")]
-    pub crammed: bool,
+    pub(super) crammed: bool,
     /// The rest of the state that [`Phase`](super::Phase) describes.
     pub(super) lifecycle: Lifecycle,
     /// High watermark: everything below is committed.
@@ -56,21 +51,6 @@ pub struct Partition {
     generation: Gen,
     /// What has changed since the last checkpoint.
     checkpoints: Checkpoints,
-    /// Bytes appended since the last checkpoint.
-    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
-    pub since_checkpoint: u64,
-    /// The last checkpoint covers all of the log: a start need not read any of it.
-    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
-    pub covered: bool,
-    /// A segment was sealed at this offset, and no checkpoint covers it yet.
-    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
-    pub sealed: Option<Offset>,
-    /// Segments that compaction has replaced, and whose files go with the next checkpoint.
-    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
-    pub replaced: Vec<SegmentId>,
-    /// They go at once, for the last compaction could not be done.
-    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
-    pub thrifty: bool,
     /// The transaction index of a segment is being written.
     pub indexing: bool,
     /// Everything below is to go, as soon as it is committed and on stable storage.
@@ -101,7 +81,6 @@ enum IsrHistory {
 
 impl Partition {
     /// A partition whose log is about to be opened.
-    #[expect(deprecated, reason = "initializes the deprecated fields")]
     pub fn opening(id: LogId, topic_id: Uuid, topic: Str, number: i32, settings: Settings) -> Self {
         Self {
             id,
@@ -118,11 +97,6 @@ impl Partition {
             hw: 0,
             generation: Gen::default(),
             checkpoints: Checkpoints::default(),
-            since_checkpoint: 0,
-            covered: false,
-            sealed: None,
-            replaced: Vec::new(),
-            thrifty: false,
             indexing: false,
             requested_log_start: 0,
             copied_in_epoch: None,
@@ -208,21 +182,8 @@ impl Partition {
         &self.checkpoints
     }
 
-    /// Changes the checkpoint state, and keeps its deprecated public copies up to date.
-    #[expect(deprecated, reason = "maintains the deprecated fields")]
-    pub(super) fn update_checkpoints<T>(
-        &mut self,
-        update: impl FnOnce(&mut Checkpoints) -> T,
-    ) -> T {
-        let result = update(&mut self.checkpoints);
-        (
-            self.since_checkpoint,
-            self.covered,
-            self.sealed,
-            self.replaced,
-            self.thrifty,
-        ) = self.checkpoints.deprecated_fields();
-        result
+    pub(super) fn checkpoints_mut(&mut self) -> &mut Checkpoints {
+        &mut self.checkpoints
     }
 
     /// A checkpoint is taken, which covers what is safe.
@@ -230,7 +191,7 @@ impl Partition {
         let safe = self.safe();
         let covers_log = self.log().is_some_and(|log| log.end() == safe);
         let epoch = self.log().map_or(0, |log| log.epoch_of_checkpoint(safe));
-        self.update_checkpoints(|state| state.on_taken(covers_log, epoch));
+        self.checkpoints.on_taken(covers_log, epoch);
     }
 
     /// Everything below `start` is to go.
@@ -256,7 +217,7 @@ impl Partition {
     /// What the log is to note as committed and on stable storage, if that has moved.
     pub fn take_mark(&mut self) -> Option<Offset> {
         let safe = self.safe();
-        self.update_checkpoints(|state| state.advance_commit_point(safe))
+        self.checkpoints.advance_commit_point(safe)
     }
 
     /// The end of what counts as stored on this broker.
@@ -273,7 +234,7 @@ impl Partition {
 
     /// The log was opened and recovered; everything below `committed` is known to be committed.
     pub fn opened(&mut self, log: Log, committed: Offset, covered: Offset) {
-        self.update_checkpoints(|state| state.on_opened(&log, committed, covered));
+        self.checkpoints.on_opened(&log, committed, covered);
         if self.generation == Gen::default() {
             self.epoch_check.on_recovered(covered);
         }
@@ -292,7 +253,7 @@ impl Partition {
         let generation = Gen(self.generation.0 + 1);
         mutant!(GenerationNotRaised => generation = self.generation);
         self.generation = generation;
-        self.update_checkpoints(Checkpoints::on_closed);
+        self.checkpoints.on_closed();
         self.generation
     }
 
@@ -326,7 +287,7 @@ impl Partition {
         let start = 0;
         mutant!(DoomOutlivesLog => start = self.requested_log_start);
         self.requested_log_start = start;
-        self.update_checkpoints(Checkpoints::on_quarantined);
+        self.checkpoints.on_quarantined();
     }
 
     /// True if more is written than is on stable storage, where that counts.

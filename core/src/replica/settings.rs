@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::str::FromStr;
 
 use super::tiering::{TieringRules, is_compacted};
-use crate::config::{Config, FlushPolicy, NodeConfig};
+use crate::config::{Config, FlushPolicy};
 use crate::error::ErrorCode;
 use crate::image::{Image, Topic};
 use crate::log::{Roll, Rules};
@@ -68,7 +68,7 @@ pub(super) fn min_insync_replicas(
     topic: &Topic,
     number: i32,
     image: &Image,
-    config: &NodeConfig,
+    config: &Config,
 ) -> usize {
     image
         .min_insync_replicas(topic, config)
@@ -84,11 +84,11 @@ impl Settings {
             partitions: Vec::new(),
             configs: Default::default(),
         };
-        Self::of(&topic, &Image::default(), &NodeConfig::new(config.clone()))
+        Self::of(&topic, &Image::default(), config)
     }
 
     /// What holds for `topic` on the broker with this configuration.
-    pub(crate) fn of(topic: &Topic, image: &Image, config: &NodeConfig) -> Self {
+    pub(crate) fn of(topic: &Topic, image: &Image, config: &Config) -> Self {
         let text = |name: &str| image.dynamic(config.broker, &topic.configs, name);
         let policies = text("cleanup.policy").unwrap_or(&config.cleanup_policy);
         let deletes = policies.split(',').any(|policy| policy.trim() == "delete");

@@ -8,7 +8,7 @@ use crate::command::Record;
 use crate::error::ErrorCode;
 use crate::mutant;
 use crate::wire::Str;
-use crate::wire::live::AclRecord;
+use crate::wire::generated::AclRecord;
 
 /// The name of the one cluster resource.
 pub const CLUSTER_NAME: &str = "kafka-cluster";
@@ -109,7 +109,6 @@ impl Acl {
     }
 
     /// Returns the record that adds or removes this ACL.
-    #[doc(hidden)]
     pub fn to_record(self, removed: bool) -> Record {
         Record::Acl(AclRecord {
             resource_type: self.resource as i8,

@@ -46,7 +46,6 @@ impl Security {
     }
 
     /// Applies a record, if it concerns security.
-    #[doc(hidden)]
     pub fn apply_record(&mut self, record: &Record) {
         match record {
             Record::Acl(record) => {

@@ -7,8 +7,8 @@ use core::net::IpAddr;
 
 use super::MAX_NAME_BYTES;
 use crate::command::Record;
-use crate::wire::live::QuotaRecord;
-use crate::wire::live::quota_record::QuotaEntityPart;
+use crate::wire::generated::QuotaRecord;
+use crate::wire::generated::quota_record::QuotaEntityPart;
 use crate::wire::{Float64, Str};
 
 /// What a quota limits.

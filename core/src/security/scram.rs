@@ -11,7 +11,7 @@ use sha2::{Digest as _, Sha256, Sha512};
 
 use crate::command::Record;
 use crate::wire::Str;
-use crate::wire::live::ScramCredentialRecord;
+use crate::wire::generated::ScramCredentialRecord;
 
 /// The iteration counts that Kafka accepts.
 pub const SCRAM_ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
@@ -112,7 +112,6 @@ impl ScramCredential {
     }
 
     /// Returns the record that gives this credential to a user.
-    #[doc(hidden)]
     pub fn to_record(&self, user: &Str, mechanism: ScramMechanism) -> Record {
         Record::ScramCredential(ScramCredentialRecord {
             user: user.detach(),

@@ -9,8 +9,8 @@ use super::partition::{RETRY_MS, SharePartition};
 use super::window::Window;
 use super::{Admitted, Context, GroupConfig};
 use crate::ids::{LogId, Offset};
-use crate::note::Notice;
-use crate::options::Options;
+use crate::limit_cap::LimitCap;
+use crate::notice::Notice;
 use crate::records::read::{RecordHeaders, Records, StoredRecord, frames};
 use crate::turn::SHARE_OFFSETS;
 
@@ -26,12 +26,12 @@ const BYTES_PER_WORK: usize = 8;
 
 impl SharePartition {
     /// Returns true if no limit keeps the partition from admitting more records now.
-    pub(super) fn may_admit(&self, options: Options) -> bool {
+    pub(super) fn may_admit(&self, limit_cap: LimitCap) -> bool {
         let deliveries = &self.deliveries;
         self.admit_at.is_none()
             && !deliveries.is_full()
-            && deliveries.dirty_blocks() < options.limit(MAX_DIRTY_BLOCKS)
-            && !(deliveries.blocked() >= options.limit(MAX_BLOCKED) && deliveries.has_work())
+            && deliveries.dirty_blocks() < limit_cap.limit(MAX_DIRTY_BLOCKS)
+            && !(deliveries.blocked() >= limit_cap.limit(MAX_BLOCKED) && deliveries.has_work())
     }
 }
 
@@ -45,7 +45,7 @@ impl Group {
         let Some(from) = partition.deliverable().map(|deliveries| deliveries.end()) else {
             return false;
         };
-        if from >= self.config.read_limit(replica) || !partition.may_admit(cx.turn.options) {
+        if from >= self.config.read_limit(replica) || !partition.may_admit(cx.turn.limit_cap) {
             return partition.admit_at.is_some_and(|at| at <= cx.now.mono + 1);
         }
         // Each partition may have one window of records, so that other groups cannot block it.

@@ -9,8 +9,8 @@ use bytes::{Buf, BufMut, Bytes};
 
 use crate::ids::Offset;
 use crate::turn::Holder;
-use crate::wire::live::ShareProgress;
-use crate::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
+use crate::wire::generated::ShareProgress;
+use crate::wire::generated::list_share_records_response::{ListedPartition, ListedRecord};
 use crate::wire::{Message, Writer};
 
 /// The offsets in a block.

@@ -84,7 +84,7 @@ impl Context<'_, '_> {
             self.budget.work = 0;
         }
         let granted =
-            (self.turn.options).limit(WORK_PER_MS.saturating_sub(self.budget.work).max(MIN_WORK));
+            (self.turn.limit_cap).limit(WORK_PER_MS.saturating_sub(self.budget.work).max(MIN_WORK));
         let mut left = granted;
         let result = slice(&mut left);
         self.budget.work += granted - left;

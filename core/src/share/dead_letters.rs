@@ -12,7 +12,7 @@ use super::group::Group;
 use super::{Context, DeadRecord};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId, Offset, ReadId};
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::protocol::{Body, Produce, ProducePartition, ProduceTopic, Response};
 use crate::records::Batch;
 use crate::records::build::BatchBuilder;
@@ -204,7 +204,7 @@ impl Group {
             .deliveries
             .dead(range.start)
             .take_while(|dead| dead.offset < range.end)
-            .take(cx.turn.options.limit(MAX_RECORDS))
+            .take(cx.turn.limit_cap.limit(MAX_RECORDS))
         {
             while records
                 .next_if(|(record, _)| record.offset < dead.offset)
@@ -351,7 +351,7 @@ impl Group {
         let letters = &mut partition.dead_letters;
         (letters.step, letters.retry_at) = (Step::Idle, Some(cx.now.mono + RETRY_MS));
         if letters.failure.replace(reason.clone()).as_ref() != Some(&reason) {
-            cx.turn.note(Note::DeadLettersFailed {
+            cx.turn.notice(Notice::DeadLettersFailed {
                 group: self.name.clone(),
                 folder: replica.folder(),
                 reason,

@@ -30,7 +30,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::ids::{ConnId, LogId, ReqId};
-use crate::options::Options;
+use crate::limit_cap::LimitCap;
 use crate::protocol::Response;
 use crate::replica::ReplicaTable;
 use crate::time::TimerId;
@@ -253,7 +253,7 @@ impl Shares {
         &self,
         park: &Park,
         replicas: &ReplicaTable,
-        options: Options,
+        limit_cap: LimitCap,
     ) -> Result<(), String> {
         for (id, waiting) in park.requests().filter_map(|id| Some((id, park.share(id)?))) {
             let group = self
@@ -267,8 +267,8 @@ impl Shares {
                     .filter(|one| one.sessions.contains(&waiting.holder))
                     .is_some_and(|partition| {
                         wants_any && group.first_ready(replicas, partition).is_some()
-                            || group.next_window(replicas, options, partition).is_some()
-                                && !group.writer.paces_admission(partition.log, options)
+                            || group.next_window(replicas, limit_cap, partition).is_some()
+                                && !group.writer.paces_admission(partition.log, limit_cap)
                     })
             };
             if let Some(log) = waiting.logs.iter().find(is_forgotten) {

@@ -12,7 +12,7 @@ use super::settings::OffsetReset;
 use super::window::Window;
 use super::{Clocks, Context, Deliveries, GroupConfig, Policy};
 use crate::ids::{Epoch, LogId, Offset, ReadId};
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::probe;
 use crate::protocol::{Body, Response, list_offsets_call};
 use crate::replica::{Partition, ReplicaTable};
@@ -237,7 +237,7 @@ impl SharePartition {
         }
         let mut records = *self.trimming.get_or_insert(0);
         // The coordinator's commits pace the slices.
-        if deliveries.dirty_blocks() >= cx.turn.options.limit(MAX_DIRTY_BLOCKS) {
+        if deliveries.dirty_blocks() >= cx.turn.limit_cap.limit(MAX_DIRTY_BLOCKS) {
             return true;
         }
         self.trimmed = cx.work(|work| deliveries.slice_end(self.trimmed..start, work));
@@ -246,7 +246,7 @@ impl SharePartition {
         self.trimming = (self.trimmed < start).then_some(records);
         if self.trimming.is_none() && records > 0 {
             probe!(ShareRecordsDeleted);
-            cx.turn.note(Note::ShareRecordsDeleted {
+            cx.turn.notice(Notice::ShareRecordsDeleted {
                 group: group.clone(),
                 folder: replica.folder(),
                 records,

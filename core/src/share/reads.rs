@@ -10,8 +10,8 @@ use super::group::Group;
 use super::partition::{RETRY_MS, SharePartition};
 use super::window::Window;
 use crate::ids::{LogId, Offset};
-use crate::note::Notice;
-use crate::options::Options;
+use crate::limit_cap::LimitCap;
+use crate::notice::Notice;
 use crate::probe;
 use crate::replica::ReplicaTable;
 use crate::turn::{Chunk, Owner, Read, SHARE_OFFSETS};
@@ -45,7 +45,7 @@ impl Group {
         let Some(partition) = self.partitions.get(&log) else {
             return;
         };
-        let Some(offsets) = self.next_window(cx.replicas, cx.turn.options, partition) else {
+        let Some(offsets) = self.next_window(cx.replicas, cx.turn.limit_cap, partition) else {
             return;
         };
         let is_awaited =
@@ -80,7 +80,7 @@ impl Group {
     pub(super) fn next_window(
         &self,
         replicas: &ReplicaTable,
-        options: Options,
+        limit_cap: LimitCap,
         partition: &SharePartition,
     ) -> Option<Range<Offset>> {
         let (deliveries, limit) = (
@@ -96,7 +96,7 @@ impl Group {
         }
         let offsets = match deliveries.available(0..limit).next() {
             Some((offset, _)) => offset..limit.min(deliveries.end()),
-            None if partition.may_admit(options) => deliveries.end()..limit,
+            None if partition.may_admit(limit_cap) => deliveries.end()..limit,
             None => return None,
         };
         (!offsets.is_empty()).then_some(offsets)

@@ -24,7 +24,7 @@ use crate::protocol::FetchReply;
 use crate::replica::Partition;
 use crate::time::TimerId;
 use crate::turn::{Acquisition, FetchLimits, Holder, Parked, Row, Waiting};
-use crate::wire::live::ShareFetchResponse;
+use crate::wire::generated::ShareFetchResponse;
 use crate::wire::{Records, Str, Uuid};
 
 /// A ShareFetch or a ShareAcknowledge.

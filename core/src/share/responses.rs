@@ -10,7 +10,7 @@ use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ReqId};
 use crate::protocol::{FetchReply, Reply, Response, by_topic};
 use crate::turn::Turn;
-use crate::wire::live::{
+use crate::wire::generated::{
     ShareAcknowledgeResponse, ShareFetchResponse, share_acknowledge_response as ack,
     share_fetch_response as fetch,
 };

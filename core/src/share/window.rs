@@ -14,7 +14,7 @@ use crate::records::read::frames;
 use crate::records::{HEADER_LEN, Header};
 use crate::replica::Partition;
 use crate::turn::{BatchInfo, Chunk, Owner};
-use crate::wire::live::share_fetch_response::AcquiredRecords;
+use crate::wire::generated::share_fetch_response::AcquiredRecords;
 
 /// A window is dropped this long after its last use. It can hold a chunk from the object store, and compaction or corruption can make
 /// it wrong.

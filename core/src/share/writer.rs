@@ -15,15 +15,15 @@ use super::{Context, Deliveries};
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::error::ErrorCode;
 use crate::ids::LogId;
+use crate::limit_cap::LimitCap;
 use crate::names::{OFFSETS_TOPIC, partition_of};
-use crate::options::Options;
 use crate::probe;
 use crate::protocol::{Body, Response};
 use crate::time::TimerId;
 use crate::turn::{Call, ShareCall};
-use crate::wire::live::ShareStateRequest;
-use crate::wire::live::share_state_request::{ShareBlockWrite, ShareStateWrite};
-use crate::wire::live::share_state_response::ShareStateResult;
+use crate::wire::generated::ShareStateRequest;
+use crate::wire::generated::share_state_request::{ShareBlockWrite, ShareStateWrite};
+use crate::wire::generated::share_state_response::ShareStateResult;
 
 /// The backoff after a request has failed as a whole, mostly because the coordinator is moving.
 const BACKOFF: Duration = Duration::from_millis(50);
@@ -69,9 +69,9 @@ impl StateWriter {
     }
 
     /// Returns true if the request in flight has so many of a partition's blocks that admission has stopped until its response.
-    pub(super) fn paces_admission(&self, log: LogId, options: Options) -> bool {
+    pub(super) fn paces_admission(&self, log: LogId, limit_cap: LimitCap) -> bool {
         let sent = self.sent.as_ref().and_then(|sent| sent.get(&log));
-        sent.is_some_and(|(_, blocks)| blocks.len() >= options.limit(MAX_DIRTY_BLOCKS))
+        sent.is_some_and(|(_, blocks)| blocks.len() >= limit_cap.limit(MAX_DIRTY_BLOCKS))
     }
 
     pub(super) fn is_idle(&self) -> bool {

@@ -8,13 +8,13 @@ use crate::effect::Effect;
 use crate::ids::{BrokerId, CallId, ConnId, Epoch, LogId, Peer, ReqId};
 use crate::mutant;
 use crate::names::is_internal;
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::protocol::{Body, Client, Control, Origin, Request};
 use crate::quorum::QuorumRole;
 use crate::security::QuotaKind;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::live::CreateTopicsRequest;
+use crate::wire::generated::CreateTopicsRequest;
 
 /// A call that is not answered yet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -15,7 +15,7 @@ use crate::error::ErrorCode;
 use crate::ids::{ConnId, LogId, ReqId};
 use crate::protocol::{Asked, Client, FetchReply};
 use crate::wire::Str;
-use crate::wire::live::FetchRequest;
+use crate::wire::generated::FetchRequest;
 use partitions::{IdleIndex, Partitions, Rank};
 
 pub(crate) use partitions::{CachedPartition, Coverage};
@@ -37,9 +37,6 @@ const FINAL: i32 = -1;
 
 /// The first version of Fetch that has topic IDs instead of names.
 const FIRST_WITH_IDS: i16 = 13;
-
-/// FETCH_SESSION_TOPIC_ID_ERROR. [`ErrorCode`] is exhaustive, so it cannot gain a variant.
-const TOPIC_ID_ERROR: i16 = 106;
 
 /// The sessions of all connections.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -82,7 +79,7 @@ impl Turn<'_> {
         &mut self,
         asked: &Asked,
         request: &mut FetchRequest,
-    ) -> Result<(), i16> {
+    ) -> Result<(), ErrorCode> {
         if (request.session_id, request.session_epoch) == (0, FINAL) {
             return Ok(());
         }
@@ -100,9 +97,9 @@ impl Turn<'_> {
             && (session.id, session.next) == (request.session_id, request.session_epoch)
             && (session.view.version >= FIRST_WITH_IDS) != (asked.version >= FIRST_WITH_IDS)
         {
-            return Err(TOPIC_ID_ERROR);
+            return Err(ErrorCode::FetchSessionTopicIdError);
         }
-        all.on_request(conn, request).map_err(ErrorCode::code)?;
+        all.on_request(conn, request)?;
         if let Some(session) = all.sessions.get_mut(&conn) {
             let view = SessionView {
                 client: Client {
@@ -305,7 +302,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
+    use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 
     /// A request for so many partitions.
     fn request(partitions: usize, session_id: i32, session_epoch: i32) -> FetchRequest {

@@ -29,16 +29,15 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use core::time::Duration;
 
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
-use crate::config::{Boot, NodeConfig};
+use crate::config::{Boot, Config};
 use crate::effect::{Effect, Outbox};
 use crate::error::ErrorCode;
 use crate::finding::Finding;
 use crate::ids::{BrokerId, CallId, ConnId, LogId, Offset, ProposalId, ReadId, ReqId};
 use crate::image::Image;
+use crate::limit_cap::LimitCap;
 use crate::mutant;
-use crate::note::{Note, Notice};
-use crate::options::Options;
+use crate::notice::Notice;
 use crate::protocol::{FetchReply, Reply, Request, Response};
 use crate::quorum::{QuorumMember, QuorumRole};
 use crate::time::{Now, TimerId, Timers};
@@ -49,8 +48,8 @@ pub(crate) struct Turn<'a> {
     /// What the clocks say.
     pub(crate) now: Now,
     /// What the operator decided.
-    pub(crate) config: &'a NodeConfig,
-    pub(crate) options: Options,
+    pub(crate) config: &'a Config,
+    pub(crate) limit_cap: LimitCap,
     /// What the node was born with.
     pub(crate) boot: &'a Boot,
     /// The metadata: one image for the whole turn.
@@ -154,11 +153,6 @@ impl Turn<'_> {
         self.config.broker
     }
 
-    /// Returns false for a driver of release 0.3.0, which cannot quarantine a log.
-    pub(crate) fn can_quarantine(&self) -> bool {
-        self.options.max_metadata_version >= TAGGED_FIELDS_METADATA_VERSION
-    }
-
     /// Returns true if `id` is the broker of this node. A controller-only node may have the id of a former broker.
     pub(crate) fn is_own_broker(&self, id: BrokerId) -> bool {
         self.config.is_broker && id == self.me()
@@ -206,25 +200,20 @@ impl Turn<'_> {
     }
 
     /// Something to log or to count.
-    pub(crate) fn note(&mut self, note: Note) {
-        self.push(Effect::Note(note));
-    }
-
-    /// Reports a condition to the operator.
-    pub(crate) fn notice(&mut self, notice: Notice) {
-        self.push(Effect::Notice(notice));
+    pub(crate) fn notice(&mut self, note: Notice) {
+        self.push(Effect::Notice(note));
     }
 
     pub(crate) fn report(&mut self, finding: Finding) {
         self.push(Effect::Report(finding.into()));
     }
 
-    /// Like [`Self::note`], of what the metadata says: what it says of the time before this run is no news.
-    pub(crate) fn note_news(&mut self, note: Note) {
+    /// Like [`Self::notice`], of what the metadata says: what it says of the time before this run is no news.
+    pub(crate) fn note_news(&mut self, note: Notice) {
         let is_news = self.is_registered() || self.is_controller() && !self.config.is_broker;
         mutant!(HistoryIsNews => is_news = true);
         if is_news {
-            self.note(note);
+            self.notice(note);
         }
     }
 

@@ -12,10 +12,10 @@ use crate::security::Operation::{Describe, DescribeConfigs, Read};
 use crate::security::Resource::{Cluster, Group, Topic, TransactionalId};
 use crate::security::{Access, CLUSTER_NAME, Resource};
 use crate::turn::Turn;
-use crate::wire::live::OffsetFetchResponse;
-use crate::wire::live::consumer_group_describe_response::DescribedGroup;
-use crate::wire::live::fetch_response::PartitionData;
-use crate::wire::live::streams_group_describe_response::DescribedGroup as StreamsGroup;
+use crate::wire::generated::OffsetFetchResponse;
+use crate::wire::generated::consumer_group_describe_response::DescribedGroup;
+use crate::wire::generated::fetch_response::PartitionData;
+use crate::wire::generated::streams_group_describe_response::DescribedGroup as StreamsGroup;
 use crate::wire::{Records, Str};
 
 /// The authorized operations of a client that did not ask for them.

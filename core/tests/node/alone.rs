@@ -8,26 +8,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Client, Origin};
+use highwater_core::api::{Body, Client, Origin, Reply, Request, Response};
 use highwater_core::invariant::rising::Rising;
 use highwater_core::invariant::watch::Watch;
-use highwater_core::live::{
-    Answer, Body, Command, Effect, Event, FEATURES, MetaEvent, Outbox, Record, Reply, Request,
-    Response,
-};
 use highwater_core::log::{Aborted, Compaction, ReadPlan, txn_index};
-use highwater_core::metadata::Image;
+use highwater_core::metadata::{Command, FEATURES, Image, Record};
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step};
 use highwater_core::replica::Demands;
-use highwater_core::wire::live::broker_registration_request::{Feature, Listener};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::broker_registration_request::{Feature, Listener};
+use highwater_core::wire::generated::{
     BrokerHeartbeatRequest, BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord,
 };
 use highwater_core::wire::{self, Message, Str, Uuid, Writer};
 use highwater_core::{
-    Append, Boot, BrokerId, CallId, Config, ConnId, Cut, Fetched, FetchedPartition, Gen, Lack,
-    LogEvent, LogId, MetaIndex, Node, Note, Now, Offset, Outcome, Peer, ProposalId, QuorumRole,
-    ReqId, SegmentId, SegmentOp, Time, TimerId, Wall,
+    Answer, Append, Boot, BrokerId, CallId, Config, ConnId, Cut, Effect, Event, Fetched,
+    FetchedPartition, Gen, Lack, LogEvent, LogId, MetaEvent, MetaIndex, Node, Notice, Now, Offset,
+    Outbox, Outcome, Peer, ProposalId, QuorumRole, ReqId, SegmentId, SegmentOp, Time, TimerId,
+    Wall,
 };
 
 pub(crate) use disk::{read_back, recovered, recovered_from};
@@ -117,7 +114,7 @@ pub(crate) struct Alone {
     /// The topics of logs that it opened.
     pub(crate) opened: Vec<Uuid>,
     /// What it told people.
-    pub(crate) noted: Vec<Note>,
+    pub(crate) noted: Vec<Notice>,
     /// The conditions that it has reported, each once.
     pub(crate) notices: Vec<highwater_core::Notice>,
     /// Whether it has told its driver to exit.
@@ -377,7 +374,7 @@ impl Alone {
 
     pub(crate) fn set_feature_level(&mut self, level: i16) {
         let name = highwater_core::metadata::METADATA_VERSION.into();
-        self.learn_of(Record::FeatureLevel(wire::live::FeatureLevelRecord {
+        self.learn_of(Record::FeatureLevel(wire::generated::FeatureLevelRecord {
             name,
             level,
         }));

@@ -8,8 +8,7 @@
 
 use std::fmt::Write;
 
-use highwater_core::api::{Client, Origin};
-use highwater_core::live::decode;
+use highwater_core::api::{Client, Origin, decode};
 use highwater_core::wire::{Request, Writer};
 
 use crate::alone::Alone;

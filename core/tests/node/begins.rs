@@ -1,13 +1,14 @@
 //! A log that ends before it begins: a start, or a cut, must not end the whole node.
 
-use highwater_core::live::{Event, Record, Reply, Response};
+use highwater_core::api::{Reply, Response};
 use highwater_core::log::Roll;
+use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::records::{Marker, check_stored};
 use highwater_core::recovery::{self, Recovered, Recovery, SegmentFile, Step};
-use highwater_core::wire::live::PartitionChangeRecord;
+use highwater_core::wire::generated::PartitionChangeRecord;
 use highwater_core::{
-    BrokerId, Cut, Fault, FetchedPartition, FlushPolicy, LogEvent, SegmentId, TimerId, Wall,
+    BrokerId, Cut, Event, Fault, FetchedPartition, FlushPolicy, LogEvent, SegmentId, TimerId, Wall,
 };
 
 use crate::alone::{Alone, delete_below, one_batch, produce_batch};
@@ -67,7 +68,7 @@ fn a_log_that_begins_within_a_batch_can_be_cut_there() {
     };
     lead(&mut alone, 1);
     let mut produce = produce_batch(three);
-    if let highwater_core::live::Body::Produce(produce) = &mut produce {
+    if let highwater_core::api::Body::Produce(produce) = &mut produce {
         produce.topics[0].name = "t2".into();
     }
     let Reply::Body(Response::Produce(answer)) = alone.ask(9, produce) else {

@@ -18,25 +18,27 @@ mod unclean;
 
 use std::time::Duration;
 
-use highwater_core::live::{Body, Event, MetaEvent, Record, Reply, Response};
-use highwater_core::metadata::PartitionImage;
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::{PartitionImage, Record};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
-use highwater_core::wire::live::alter_partition_request::{BrokerState, PartitionData, TopicData};
-use highwater_core::wire::live::broker_heartbeat_request::OfflineTopic;
-use highwater_core::wire::live::broker_registration_request::Listener;
-use highwater_core::wire::live::broker_report::ReportedLog;
-use highwater_core::wire::live::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::live::create_topics_request::CreatableTopic;
-use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::alter_partition_request::{
+    BrokerState, PartitionData, TopicData,
+};
+use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
+use highwater_core::wire::generated::broker_registration_request::Listener;
+use highwater_core::wire::generated::broker_report::ReportedLog;
+use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::generated::{
     AlterPartitionRequest, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerRegistrationRequest,
     BrokerReport, CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
 };
 use highwater_core::wire::{self, Message, Writer};
 use highwater_core::{
-    BrokerId, Config, ErrorCode, FetchedPartition, Lack, LogEvent, LogId, Lost, Offset, QuorumRole,
-    Time, TimerId,
+    BrokerId, Config, ErrorCode, Event, FetchedPartition, Lack, LogEvent, LogId, Lost, MetaEvent,
+    Offset, QuorumRole, Time, TimerId,
 };
 
 use crate::alone::{Alone, delete};

@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Effect, Event, Record, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::log::{Compaction, Log, Segment};
+use highwater_core::metadata::Record;
 use highwater_core::records::Header;
 use highwater_core::records::build::{EMPTY, NewRecord, hole};
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step};
 use highwater_core::replica::Partition;
-use highwater_core::wire::live::PartitionChangeRecord;
+use highwater_core::wire::generated::PartitionChangeRecord;
 use highwater_core::{
-    BrokerId, ErrorCode, Lack, LogEvent, LogId, Offset, SegmentId, SegmentOp, TimerId, Wall,
+    BrokerId, Effect, ErrorCode, Event, Lack, LogEvent, LogId, Offset, SegmentId, SegmentOp,
+    TimerId, Wall,
 };
 
 use crate::alone::{Alone, create_with, delete_below, produce_of};

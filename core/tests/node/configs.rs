@@ -2,14 +2,16 @@
 
 use core::time::Duration;
 
-use highwater_core::live::{Body, Reply, Response};
-use highwater_core::wire::live::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use highwater_core::wire::live::describe_configs_request::DescribeConfigsResource;
-use highwater_core::wire::live::describe_configs_response::DescribeConfigsResourceResult;
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::wire::generated::create_topics_request::{
+    CreatableTopic, CreatableTopicConfig,
+};
+use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+use highwater_core::wire::generated::describe_configs_response::DescribeConfigsResourceResult;
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     CreateTopicsRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest,
     ListConfigResourcesRequest,
 };

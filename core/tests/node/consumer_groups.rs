@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::consumer_group_describe_response::DescribedGroup;
-use highwater_core::wire::live::consumer_group_heartbeat_request::TopicPartitions;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::consumer_group_describe_response::DescribedGroup;
+use highwater_core::wire::generated::consumer_group_heartbeat_request::TopicPartitions;
+use highwater_core::wire::generated::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
     FindCoordinatorRequest,
 };

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
 
-use highwater_core::live::{Body, Event};
+use highwater_core::api::Body;
 use highwater_core::records::{Batch, check_stored};
-use highwater_core::wire::live::FetchRequest;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::generated::FetchRequest;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use highwater_core::{
-    BrokerId, ConnId, Fault, FetchedPartition, Lack, LogEvent, LogId, Lost, Offset, Time, TimerId,
-    Wall,
+    BrokerId, ConnId, Event, Fault, FetchedPartition, Lack, LogEvent, LogId, Lost, Offset, Time,
+    TimerId, Wall,
 };
 
 use crate::alone::{

@@ -1,12 +1,12 @@
 //! Consumers find out whether the log that they read was cut, or is another one.
 
 use highwater_core::Offset;
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::log::Log;
 use highwater_core::records::build::NewRecord;
 use highwater_core::replica::{diverging, parting};
-use highwater_core::wire::live::OffsetForLeaderEpochRequest;
-use highwater_core::wire::live::offset_for_leader_epoch_request::{
+use highwater_core::wire::generated::OffsetForLeaderEpochRequest;
+use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 

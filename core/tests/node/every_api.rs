@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use highwater_core::api::{Client, Origin};
-use highwater_core::live::{APIS, decode};
-use highwater_core::wire::{Message, Request, WireError, Writer, live};
+use highwater_core::api::{APIS, Client, Origin, decode};
+use highwater_core::wire::{Message, Request, WireError, Writer, generated};
 
 use crate::alone::Alone;
 
@@ -14,13 +13,13 @@ macro_rules! ask {
     ($alone:ident: $($request:ident)+) => {{
         let mut keys = BTreeSet::new();
         $(
-            let key = <live::$request as Request>::API_KEY;
+            let key = <generated::$request as Request>::API_KEY;
             keys.insert(key);
             let served = APIS.iter().find(|api| api.key == key);
             let served = served.expect("it is announced");
             for version in served.min..=served.max {
                 let mut w = Writer::new();
-                let encoded = live::$request::default().encode(&mut w, version);
+                let encoded = generated::$request::default().encode(&mut w, version);
                 assert_eq!(encoded, Ok(()), "{} {version}", stringify!($request));
                 let request = decode(key, version, Client::default(), w.into_parts().0);
                 let request = request.expect("it was encoded");
@@ -80,6 +79,6 @@ fn nothing_is_served_to_clients_that_is_not_announced() {
             );
         }
     }
-    let key = live::AlterPartitionRequest::API_KEY;
+    let key = generated::AlterPartitionRequest::API_KEY;
     assert!(is_refused(key, 3, Origin::Client) && !is_refused(key, 3, Origin::Broker));
 }

@@ -1,9 +1,11 @@
 //! Formats that an older version of the software could not read.
 
-use highwater_core::live::{Body, Command, LATEST_METADATA_VERSION, Record, Reply, Response};
-use highwater_core::metadata::{METADATA_VERSION, TRANSACTION_VERSION};
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::{
+    Command, LATEST_METADATA_VERSION, METADATA_VERSION, Record, TRANSACTION_VERSION,
+};
 use highwater_core::wire::WireError;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     ApiVersionsRequest, BrokerRegistrationRequest, FeatureLevelRecord,
 };
 use highwater_core::{BrokerId, ErrorCode, ProposalId};

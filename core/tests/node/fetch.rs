@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Event, MetaEvent, Record, Reply};
+use highwater_core::api::{Body, Reply};
+use highwater_core::metadata::Record;
 use highwater_core::records::build::NewRecord;
 use highwater_core::wire::Records;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::live::{BrokerChangeRecord, FetchRequest};
-use highwater_core::{BrokerId, ConnId, ErrorCode, Lost, QuorumRole, Time, TimerId};
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::generated::{BrokerChangeRecord, FetchRequest};
+use highwater_core::{
+    BrokerId, ConnId, ErrorCode, Event, Lost, MetaEvent, QuorumRole, Time, TimerId,
+};
 
 use crate::alone::{Alone, delete, delete_below, produce_of};
 use crate::waits::change;

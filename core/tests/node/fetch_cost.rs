@@ -1,12 +1,12 @@
 //! A fetch in a session looks only at the partitions that changed and that fit, and misses nothing for that.
 
-use highwater_core::live::{Body, Event, FetchReply, Reply};
+use highwater_core::api::{Body, FetchReply, Reply};
 use highwater_core::records::build::NewRecord;
 use highwater_core::security::{Acl, Authorizer, Operation, Pattern, Permission, Resource};
-use highwater_core::wire::live::FetchRequest;
-use highwater_core::wire::live::fetch_request::FetchPartition;
-use highwater_core::wire::live::fetch_response::PartitionData;
-use highwater_core::{BrokerId, ErrorCode, FetchedPartition, ReqId};
+use highwater_core::wire::generated::FetchRequest;
+use highwater_core::wire::generated::fetch_request::FetchPartition;
+use highwater_core::wire::generated::fetch_response::PartitionData;
+use highwater_core::{BrokerId, ErrorCode, Event, FetchedPartition, ReqId};
 
 use crate::alone::{Alone, delete, delete_below, produce_of};
 use crate::fetch::{fence, fetch, follow};

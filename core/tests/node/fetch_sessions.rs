@@ -1,11 +1,11 @@
 //! Fetch sessions (KIP-227): a client names its partitions once, and is told what is news.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Event, FetchReply, Reply};
+use highwater_core::api::{Body, FetchReply, Reply};
 use highwater_core::records::build::NewRecord;
-use highwater_core::wire::live::FetchRequest;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
-use highwater_core::{ConnId, ErrorCode, Lost, ReqId};
+use highwater_core::wire::generated::FetchRequest;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
+use highwater_core::{ConnId, ErrorCode, Event, Lost, ReqId};
 
 use crate::alone::{Alone, produce_of};
 use crate::fetch::fetch;

@@ -1,24 +1,25 @@
 //! Groups and their offsets, on a node that is alone: what is too large, and what is asked twice.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Event, Record, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::Record;
 use highwater_core::replica::{Partition, State};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_delete_request::{
+use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::OffsetFetchRequestTopic;
-use highwater_core::wire::live::sync_group_request::SyncGroupRequestAssignment;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestTopic;
+use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignment;
+use highwater_core::wire::generated::{
     DeleteGroupsRequest, FindCoordinatorRequest, JoinGroupRequest, JoinGroupResponse,
     LeaveGroupRequest, ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest,
     OffsetFetchRequest, PartitionChangeRecord, RemoveTopicRecord, SyncGroupRequest,
 };
-use highwater_core::{BrokerId, ErrorCode, Fault, ReqId, Time, TimerId};
+use highwater_core::{BrokerId, ErrorCode, Event, Fault, ReqId, Time, TimerId};
 
 use crate::alone::{Alone, delete};
 

@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Answer, Body, Event, MetaEvent, Record, Reply, Response};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
+use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::metadata_response::MetadataResponsePartition;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::metadata_response::MetadataResponsePartition;
+use highwater_core::wire::generated::{
     BrokerHeartbeatRequest, DescribeTopicPartitionsRequest, FetchRequest, FindCoordinatorRequest,
     MetadataRequest, PartitionChangeRecord,
 };
 use highwater_core::{
-    BrokerId, ErrorCode, Fault, Fetched, Lack, LogEvent, Lost, QuorumMember, QuorumRole, TimerId,
+    Answer, BrokerId, ErrorCode, Event, Fault, Fetched, Lack, LogEvent, Lost, MetaEvent,
+    QuorumMember, QuorumRole, TimerId,
 };
 
 use crate::alone::{Alone, one_record};

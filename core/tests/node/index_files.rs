@@ -1,11 +1,10 @@
 //! Sealed segments whose offset indexes move to files.
 
 use bytes::Bytes;
-use highwater_core::live::{Effect, Event};
 use highwater_core::log::{Log, OffsetIndex, Segment};
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::recovery::{Recovery, SegmentFile, Step};
-use highwater_core::{LogId, SegmentId, TimerId};
+use highwater_core::{Effect, Event, LogId, SegmentId, TimerId};
 
 use crate::alone::{Alone, by, produce_batch};
 

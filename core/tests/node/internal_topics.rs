@@ -1,14 +1,16 @@
 //! What is asked of coordinators before there are any, and names that may not be.
 
-use highwater_core::live::{Body, Control, Effect, Event, MetaEvent, Reply, Request, Response};
+use highwater_core::api::{Body, Control, Reply, Request, Response};
 use highwater_core::records::build::NewRecord;
 use highwater_core::wire::Str;
-use highwater_core::wire::live::create_topics_request::CreatableTopic;
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::{
     CreateTopicsRequest, FindCoordinatorRequest, FindCoordinatorResponse, MetadataRequest,
 };
-use highwater_core::{BrokerId, ErrorCode, Notice, QuorumMember, QuorumRole, Setting, ValueType};
+use highwater_core::{
+    BrokerId, Effect, ErrorCode, Event, MetaEvent, Notice, QuorumMember, QuorumRole,
+};
 
 use crate::alone::{Alone, produce_of};
 
@@ -143,23 +145,12 @@ fn the_controller_is_asked_once_for_a_topic_that_many_need() {
     assert_eq!(alone.calls, before + 1);
 }
 
-fn setting(name: &str, value: Option<&str>, default: &str) -> Setting {
-    Setting {
-        name: name.into(),
-        value: value.map(Into::into),
-        default: Some(default.into()),
-        value_type: ValueType::Int,
-        about: String::new(),
-    }
-}
-
 /// The only voter, which has lowered the factor to 1, and further brokers that are observers.
 fn sole_voter(factor: Option<&str>, brokers: i32) -> Alone {
     let mut alone = Alone::with(|config| {
-        config.settings = vec![
-            setting("transaction.state.log.min.isr", None, "2"),
-            setting("transaction.state.log.replication.factor", factor, "3"),
-        ];
+        config.wanted_transactions_min_isr = 2;
+        config.wanted_transactions_factor = 3;
+        config.sets_transactions_factor = factor.is_some();
     });
     (2..=brokers).for_each(|id| alone.register(BrokerId(id)));
     let member = |id| QuorumMember {
@@ -210,8 +201,7 @@ fn an_internal_topic_is_short_once_there_are_more_brokers() {
 #[test]
 fn a_broker_without_min_insync_replicas_takes_that_of_the_others() {
     for (own, expected) in [(None, 2), (Some("1"), 1)] {
-        let mut alone =
-            Alone::with(|config| config.settings = vec![setting("min.insync.replicas", own, "1")]);
+        let mut alone = Alone::with(|config| config.inherits_min_isr = own.is_none());
         alone.register(BrokerId(2));
         alone.create_topic("both", 1, 2);
         alone.register_as(BrokerId(3), |request| request.min_insync_replicas = 2);
@@ -225,7 +215,7 @@ fn a_topic_that_is_created_automatically_gets_the_defaults_that_the_broker_sets(
     for (own, expected) in [(None, -1), (Some("4"), 4)] {
         let mut alone = Alone::with(|config| {
             config.partitions = if own.is_some() { 4 } else { 1 };
-            config.settings = vec![setting("num.partitions", own, "1")];
+            config.sets_partitions = own.is_some();
         });
         let controller = BrokerId(2);
         alone.register(controller);

@@ -1,12 +1,11 @@
 //! The judges of nodes, each shown something that is wrong.
 
-use highwater_core::api::Client;
+use highwater_core::api::{Body, Client, Reply, Request};
 use highwater_core::invariant::rest::{has_gone_on, images_agree};
 use highwater_core::invariant::rising::Rising;
 use highwater_core::invariant::watch::Watch;
-use highwater_core::live::{Body, Effect, Event, Reply, Request};
 use highwater_core::records::build::NewRecord;
-use highwater_core::{ConnId, Node, ReqId};
+use highwater_core::{ConnId, Effect, Event, Node, ReqId};
 
 use crate::alone::{Alone, create, produce_of};
 use crate::fetch::fetch;

@@ -31,7 +31,6 @@ mod one_node;
 mod produce;
 mod producers;
 mod recovery;
-mod released;
 mod reopened;
 mod retention;
 mod security;

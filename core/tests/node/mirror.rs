@@ -1,18 +1,18 @@
 //! The rules of a mirror topic.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::mirror::{COPIED_PRODUCER, EPOCH, GAP, SOURCE, STOPPED, copied_offset_epoch};
 use highwater_core::records::build::{NewRecord, transactional, with_header};
 use highwater_core::records::{HEADER_LEN, Header};
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::mirror_append_request::MirrorAppendPartition;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::mirror_append_request::MirrorAppendPartition;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AlterConfigsRequest, FindCoordinatorRequest, IncrementalAlterConfigsRequest,
     MirrorAppendRequest, OffsetCommitRequest, alter_configs_request,
 };

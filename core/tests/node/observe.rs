@@ -1,16 +1,15 @@
 //! What a node shows to those who run it.
 
 use bytes::Bytes;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Body, Event};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic};
 use highwater_core::observe::{Condition, OffsetSeen};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{FindCoordinatorRequest, OffsetCommitRequest};
-use highwater_core::{BrokerId, Fault, LogEvent, LogId, TimerId};
+use highwater_core::wire::generated::{FindCoordinatorRequest, OffsetCommitRequest};
+use highwater_core::{BrokerId, Event, Fault, LogEvent, LogId, TimerId};
 
 use crate::alone::{Alone, delete_below};
 

@@ -1,17 +1,19 @@
 //! What a request names again is not answered again: a small request must not have an answer of any size.
 
 use highwater_core::ErrorCode;
-use highwater_core::live::{Body, Reply, Response};
-use highwater_core::wire::live::describe_configs_request::DescribeConfigsResource;
-use highwater_core::wire::live::describe_quorum_request::{PartitionData, TopicData};
-use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::offset_fetch_request::{
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+use highwater_core::wire::generated::describe_quorum_request::{PartitionData, TopicData};
+use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     DeleteGroupsRequest, DeleteTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest,
     DescribeQuorumRequest, ElectLeadersRequest, FetchRequest, FindCoordinatorRequest,
     ListOffsetsRequest, MetadataRequest, OffsetFetchRequest,
@@ -99,7 +101,7 @@ fn offsets_are_told_once() {
         ..OffsetFetchRequest::default()
     };
     let mut alone = Alone::new();
-    let find = highwater_core::wire::live::FindCoordinatorRequest {
+    let find = highwater_core::wire::generated::FindCoordinatorRequest {
         key: "g".into(),
         ..Default::default()
     };

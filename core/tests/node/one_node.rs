@@ -3,23 +3,25 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::api::Client;
-use highwater_core::live::{Body, Command, Effect, Event, MetaEvent, Record, Reply, Response};
+use highwater_core::api::{Body, Client, Reply, Response};
+use highwater_core::metadata::{Command, Record};
 use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::recovery::{Recovery, SegmentFile, Step};
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
-use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::generated::{
     BrokerChangeRecord, DescribeClusterRequest, DescribeGroupsRequest, DescribeQuorumRequest,
     FetchRequest, FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, ProduceRequest,
     describe_quorum_request,
 };
 use highwater_core::wire::{Message, Records, Writer};
 use highwater_core::{
-    Advertised, BrokerId, ErrorCode, Fault, LogEvent, Note, ProposalId, QuorumRole, SegmentId,
-    SegmentOp, TimerId,
+    Advertised, BrokerId, Effect, ErrorCode, Event, Fault, LogEvent, MetaEvent, Notice, ProposalId,
+    QuorumRole, SegmentId, SegmentOp, TimerId,
 };
 
 use crate::alone::{Alone, by, create, delete, one_batch, one_record, produce_of, read_back};
@@ -55,12 +57,14 @@ fn a_start_tells_nobody_what_happened_before_it() {
     let told = told.filter(|note| {
         matches!(
             note,
-            Note::TopicCreated { .. } | Note::TopicRemoved { .. } | Note::CommandRefused { .. }
+            Notice::TopicCreated { .. }
+                | Notice::TopicRemoved { .. }
+                | Notice::CommandRefused { .. }
         )
     });
     assert_eq!(told.count(), 4, "{:?}", before.noted);
     let noted = before.restart().noted;
-    assert!(matches!(noted[0], Note::Registered { .. }), "{noted:?}");
+    assert!(matches!(noted[0], Notice::Registered { .. }), "{noted:?}");
 }
 
 #[test]
@@ -440,7 +444,7 @@ fn who_waits_for_followers_keeps_nothing_of_its_request() {
     let mut w = Writer::new();
     request.encode(&mut w, 9).expect("a request");
     let (frame, in_use) = watched(w.into_parts().0.to_vec());
-    let decoded = highwater_core::live::decode(0, 9, Client::default(), frame);
+    let decoded = highwater_core::api::decode(0, 9, Client::default(), frame);
     alone.replies.clear();
     alone.send(9, decoded.expect("a produce").body);
     assert_eq!(alone.replies, []);
@@ -469,7 +473,7 @@ fn a_fetch_that_waits_keeps_nothing_of_its_request() {
     let mut w = Writer::new();
     request.encode(&mut w, 11).expect("a request");
     let (frame, in_use) = watched(w.into_parts().0.to_vec());
-    let decoded = highwater_core::live::decode(1, 11, Client::default(), frame);
+    let decoded = highwater_core::api::decode(1, 11, Client::default(), frame);
     let mut alone = Alone::new();
     alone.send(11, decoded.expect("a fetch").body);
     assert_eq!(alone.replies, [], "it waits");
@@ -491,7 +495,7 @@ fn a_request_may_name_many_things_but_not_any_number() {
         let mut w = Writer::new();
         request.encode(&mut w, 11).expect("a request");
         let frame = w.into_parts().0;
-        let decoded = highwater_core::live::decode(1, 11, Client::default(), frame);
+        let decoded = highwater_core::api::decode(1, 11, Client::default(), frame);
         assert_eq!(decoded.is_ok(), is_taken);
     }
 }
@@ -509,7 +513,7 @@ fn an_answer_keeps_nothing_of_its_request() {
             // One partition, whose batch is no batch.
             frame.extend_from_slice(&[0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 3, 1, 2, 3]);
             let (frame, in_use) = watched(frame);
-            let decoded = highwater_core::live::decode(0, 3, Default::default(), frame);
+            let decoded = highwater_core::api::decode(0, 3, Default::default(), frame);
             let reply = alone.ask(3, decoded.expect("a produce").body);
             assert_eq!(Arc::strong_count(&in_use), 1, "{reply:?}");
         }

@@ -1,15 +1,14 @@
 //! Produce, by Kafka's rules.
 
 use bytes::Bytes;
-use highwater_core::api::Produce;
-use highwater_core::live::{Body, Event, Reply, Response};
+use highwater_core::api::{Body, Produce, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{check_client, check_stored, crc};
 use highwater_core::replica::Partition;
 use highwater_core::wire::Records;
-use highwater_core::wire::live::ProduceRequest;
-use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::{BrokerId, ErrorCode, Fault, LogEvent, TimerId};
+use highwater_core::wire::generated::ProduceRequest;
+use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::{BrokerId, ErrorCode, Event, Fault, LogEvent, TimerId};
 
 use crate::alone::{Alone, create_with, produce_of};
 

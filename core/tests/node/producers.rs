@@ -1,12 +1,12 @@
 //! Producer ids, and what a log knows of who wrote in it.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Event, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::log::Verdict;
 use highwater_core::records::build::Producer;
 use highwater_core::recovery::{Recovery, SegmentFile, Step};
-use highwater_core::wire::live::{AllocateProducerIdsRequest, InitProducerIdRequest};
-use highwater_core::{BrokerId, ErrorCode, LogEvent, SegmentId, TimerId};
+use highwater_core::wire::generated::{AllocateProducerIdsRequest, InitProducerIdRequest};
+use highwater_core::{BrokerId, ErrorCode, Event, LogEvent, SegmentId, TimerId};
 
 use crate::alone::{Alone, by, create, one_batch, one_record, read_back};
 

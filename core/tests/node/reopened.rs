@@ -1,9 +1,9 @@
 //! The log of a leader is cut back and opened again, and it leads on in the same epoch: it must not have forgotten what it knew.
 
-use highwater_core::live::{Event, MetaEvent, Reply, Response};
+use highwater_core::api::{Reply, Response};
 use highwater_core::records::build::NewRecord;
-use highwater_core::wire::live::AlterPartitionRequest;
-use highwater_core::{BrokerId, ErrorCode, Lack, LogEvent, QuorumRole, TimerId};
+use highwater_core::wire::generated::AlterPartitionRequest;
+use highwater_core::{BrokerId, ErrorCode, Event, Lack, LogEvent, MetaEvent, QuorumRole, TimerId};
 
 use crate::alone::{Alone, produce_of, recovered};
 use crate::waits::{change, follow};

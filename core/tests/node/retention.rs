@@ -1,11 +1,13 @@
 //! What is too old, or too much, goes; and what somebody asks to be deleted.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Effect, Event, Reply, Response, Sign};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::live::FetchRequest;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::{BrokerId, ErrorCode, FlushPolicy, Offset, SegmentOp, TimerId, Wall};
+use highwater_core::wire::generated::FetchRequest;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::{
+    BrokerId, Effect, ErrorCode, Event, FlushPolicy, Offset, SegmentOp, Sign, TimerId, Wall,
+};
 
 use crate::alone::{Alone, create_with, delete_below, produce_batch, produce_of};
 

@@ -1,16 +1,16 @@
 //! ACLs and credentials in the core. `ci/system/security/test_authorization.py` compares each API's rule with Kafka's.
 
-use highwater_core::live::{Body, Record, Reply, Response};
-use highwater_core::metadata::Image;
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::{Image, Record};
 use highwater_core::records::build::Producer;
 use highwater_core::security::{
     Access, Acl, Authorizer, Forwarder, Identity, Operation, Pattern, Permission, Resource,
     ScramCredential, ScramMechanism, Security,
 };
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::quota_record::QuotaEntityPart;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::quota_record::QuotaEntityPart;
+use highwater_core::wire::generated::{
     DescribeGroupsRequest, FetchRequest, MetadataRequest, QuotaRecord, ScramCredentialRecord,
 };
 use highwater_core::{Boot, BrokerId, Config, ErrorCode, Node};
@@ -287,7 +287,7 @@ fn listing_share_records_needs_describe_on_the_group_and_the_topic() {
             let acl = alice_may(Operation::Describe, Pattern::Literal, "t");
             alone.learn_of(Acl { resource, ..acl }.to_record(false));
         }
-        let request = highwater_core::wire::live::ListShareRecordsRequest {
+        let request = highwater_core::wire::generated::ListShareRecordsRequest {
             group_id: "t".into(),
             topic_name: "t".into(),
             partitions: vec![0],
@@ -323,7 +323,7 @@ fn findings_need_describe_configs_and_their_deletion_needs_alter_on_the_cluster(
             .to_record(false),
         );
         // The broker has not listed this name.
-        let request = highwater_core::wire::live::DiscardFindingsRequest {
+        let request = highwater_core::wire::generated::DiscardFindingsRequest {
             names: vec!["../t-0-damaged".into()],
         };
         let codes = [

@@ -3,19 +3,22 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Body, Event, MetaEvent, Record, Reply, Response};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
+use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
+use highwater_core::wire::generated::{
     BrokerChangeRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest,
     BrokerRegistrationResponse, FetchRequest, FindCoordinatorRequest, ListOffsetsRequest,
     OffsetFetchRequest, PartitionChangeRecord, RemoveBrokerRecord,
 };
 use highwater_core::wire::{Request as _, Uuid};
 use highwater_core::{
-    BrokerId, Config, ErrorCode, Lack, LogEvent, Note, QuorumRole, Time, TimerId,
+    BrokerId, Config, ErrorCode, Event, Lack, LogEvent, MetaEvent, Notice, QuorumRole, Time,
+    TimerId,
 };
 
 use crate::alone::Alone;
@@ -543,7 +546,7 @@ fn who_was_unregistered_and_lives_registers_anew() {
     );
     let done = Response::BrokerRegistration(BrokerRegistrationResponse::default());
     alone.answer::<BrokerRegistrationRequest>(done);
-    let refused = |note: &Note| matches!(note, Note::RegistrationRefused { .. });
+    let refused = |note: &Notice| matches!(note, Notice::RegistrationRefused { .. });
     assert!(!alone.noted.iter().any(refused), "it was not");
 }
 

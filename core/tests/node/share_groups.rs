@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::metadata::ResourceType;
 use highwater_core::records::build::BatchBuilder;
 use highwater_core::records::read::{RecordHeaders, StoredRecord};
 use highwater_core::share::AckType;
-use highwater_core::wire::live::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
-use highwater_core::wire::live::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition;
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use highwater_core::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition;
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::share_acknowledge_request::{
+use highwater_core::wire::generated::share_acknowledge_request::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch,
 };
-use highwater_core::wire::live::share_fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::share_fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::{
     DescribeShareGroupOffsetsRequest, FindCoordinatorRequest, IncrementalAlterConfigsRequest,
     ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,

@@ -1,10 +1,10 @@
 //! A broker with many logs serves while it opens them.
 
-use highwater_core::live::{Effect, Event, Reply, Response};
+use highwater_core::api::{Reply, Response};
 use highwater_core::log::Roll;
 use highwater_core::records::build::Producer;
 use highwater_core::recovery::Recovered;
-use highwater_core::{LogEvent, LogId, SegmentOp, TimerId};
+use highwater_core::{Effect, Event, LogEvent, LogId, SegmentOp, TimerId};
 
 use crate::alone::{Alone, by, one_batch, one_record};
 use crate::producers::without_transactions;

@@ -2,13 +2,12 @@
 
 use bytes::Bytes;
 use highwater_core::ErrorCode;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::records::Batch;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::replica::Strangers;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::InitProducerIdRequest;
+use highwater_core::wire::generated::InitProducerIdRequest;
 
 use crate::alone::{Alone, delete_below};
 

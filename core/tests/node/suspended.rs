@@ -1,17 +1,16 @@
 //! A log that takes in nothing for a while: its disk is full, descriptors are lacking, or a sync does not end.
 
 use bytes::Bytes;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Body, Event, Reply, Response};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::metadata::PartitionImage;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
 use highwater_core::recovery::Recovered;
-use highwater_core::wire::live::{DeleteTopicsRequest, FetchRequest};
+use highwater_core::wire::generated::{DeleteTopicsRequest, FetchRequest};
 use highwater_core::wire::{Request as _, Uuid};
 use highwater_core::{
-    BrokerId, Cut, ErrorCode, Fault, FetchedPartition, FlushPolicy, Lack, LogEvent, LogId, Lost,
-    Note, Time, TimerId,
+    BrokerId, Cut, ErrorCode, Event, Fault, FetchedPartition, FlushPolicy, Lack, LogEvent, LogId,
+    Lost, Notice, Time, TimerId,
 };
 
 use crate::alone::{Alone, create, delete};
@@ -156,13 +155,13 @@ fn a_disk_that_hangs_does_so_for_all_logs_on_it() {
     alone.fire(TimerId::Syncs);
     answer(&mut alone).expect("it is refused");
     assert_eq!(alone.yields, 1, "nor can this broker decide for others");
-    assert!(alone.noted.contains(&Note::DiskHangs { logs: 2 }));
+    assert!(alone.noted.contains(&Notice::DiskHangs { logs: 2 }));
     // Whoever comes to another partition need not find it out again.
     send(&mut alone, "u", 0, 0);
     assert_eq!(answer(&mut alone), Some((STORAGE, -1)));
     alone.slow = false;
     alone.flush();
-    assert!(alone.noted.contains(&Note::DiskGoesOn));
+    assert!(alone.noted.contains(&Notice::DiskGoesOn));
     send(&mut alone, "u", 0, 0);
     assert_eq!(answer(&mut alone), Some((0, 0)));
 }

@@ -1,13 +1,15 @@
 //! Records are found by their times.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Effect, Event, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::records::Compression;
 use highwater_core::records::build::{NewRecord, Producer, batch, with_header};
-use highwater_core::wire::live::ListOffsetsRequest;
-use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use highwater_core::wire::live::list_offsets_response::ListOffsetsPartitionResponse;
-use highwater_core::{ErrorCode, Lost, Offset, Wall};
+use highwater_core::wire::generated::ListOffsetsRequest;
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
+use highwater_core::wire::generated::list_offsets_response::ListOffsetsPartitionResponse;
+use highwater_core::{Effect, ErrorCode, Event, Lost, Offset, Wall};
 
 use crate::alone::{Alone, delete, delete_below, produce_batch, produce_of};
 

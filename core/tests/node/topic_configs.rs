@@ -1,19 +1,18 @@
 //! Topic configs: which values are taken, and what they do.
 
 use bytes::Bytes;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::read::Records;
 use highwater_core::records::{Compression, check_client, check_stored};
 use highwater_core::replica::{Demands, LOG_APPEND_TIME};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::delete_topics_request::DeleteTopicState;
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::delete_topics_request::DeleteTopicState;
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::produce_response::PartitionProduceResponse;
-use highwater_core::wire::live::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
+use highwater_core::wire::generated::produce_response::PartitionProduceResponse;
+use highwater_core::wire::generated::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
 use highwater_core::{BrokerId, Config, ErrorCode, FlushPolicy};
 
 use crate::alone::{Alone, create_with};
@@ -322,7 +321,7 @@ fn a_batch_is_packed_anew_if_its_topic_wants_another_codec() {
 fn a_config_without_effect_is_warned_about_when_it_is_set_and_at_each_start() {
     let warned = |alone: &Alone| {
         let keys = alone.noted.iter().filter_map(|note| match note {
-            highwater_core::Note::ConfigIgnored { key, .. } => Some(key.to_string()),
+            highwater_core::Notice::ConfigIgnored { key, .. } => Some(key.to_string()),
             _ => None,
         });
         Vec::from_iter(keys)

@@ -1,10 +1,10 @@
 //! Topics: how they may be called, how they grow, and how many partitions are described at a time.
 
-use highwater_core::live::{Body, Reply, Response};
-use highwater_core::wire::live::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::live::create_topics_request::CreatableTopic;
-use highwater_core::wire::live::describe_topic_partitions_request::Cursor;
-use highwater_core::wire::live::{
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+use highwater_core::wire::generated::describe_topic_partitions_request::Cursor;
+use highwater_core::wire::generated::{
     CreatePartitionsRequest, CreateTopicsRequest, DescribeTopicPartitionsRequest,
 };
 use highwater_core::{BrokerId, ErrorCode, TimerId};
@@ -156,15 +156,7 @@ fn no_more_than_two_thousand_partitions_are_described_at_a_time() {
 
 #[test]
 fn delete_topic_enable_false_keeps_every_topic() {
-    let mut alone = Alone::with(|config| {
-        config.settings = vec![highwater_core::Setting {
-            name: "delete.topic.enable".into(),
-            value: Some("false".into()),
-            default: None,
-            value_type: highwater_core::ValueType::Boolean,
-            about: String::new(),
-        }];
-    });
+    let mut alone = Alone::with(|config| config.deletes_topics = false);
     for (version, code) in [
         (2, ErrorCode::InvalidRequest),
         (3, ErrorCode::TopicDeletionDisabled),

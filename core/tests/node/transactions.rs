@@ -1,21 +1,20 @@
 //! Transactions on a node that is alone: what of them is read, who may write in them, and how they end.
 
 use bytes::Bytes;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Answer, Body, Event, Reply, Response};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::records::{Batch, check_stored};
 use highwater_core::replica::Partition;
-use highwater_core::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use highwater_core::wire::live::describe_transactions_response::TransactionState;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use highwater_core::wire::generated::describe_transactions_response::TransactionState;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::{
     AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, FetchRequest,
     FetchResponse, FindCoordinatorRequest, InitProducerIdRequest,
 };
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{
-    BrokerId, Config, ErrorCode, FetchedPartition, Now, ReqId, Time, TimerId, Wall,
+    Answer, BrokerId, Config, ErrorCode, Event, FetchedPartition, Now, ReqId, Time, TimerId, Wall,
 };
 
 use crate::alone::{Alone, delete};

@@ -7,16 +7,16 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::leave_group_request::MemberIdentity;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::leave_group_request::MemberIdentity;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::OffsetFetchRequestTopic;
-use highwater_core::wire::live::sync_group_request::SyncGroupRequestAssignment;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestTopic;
+use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignment;
+use highwater_core::wire::generated::{
     DescribeGroupsRequest, FindCoordinatorRequest, HeartbeatRequest, JoinGroupRequest,
     LeaveGroupRequest, OffsetCommitRequest, OffsetFetchRequest, SyncGroupRequest,
 };

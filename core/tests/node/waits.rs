@@ -3,19 +3,22 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Event, MetaEvent, Record, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::Record;
 use highwater_core::records::build::NewRecord;
-use highwater_core::wire::live::create_topics_request::CreatableTopic;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::{
     CreateTopicsRequest, DeleteTopicsRequest, FetchRequest, IncrementalAlterConfigsRequest,
     MetadataRequest, PartitionChangeRecord,
 };
-use highwater_core::{BrokerId, ErrorCode, Fault, LogEvent, Offset, QuorumRole, ReqId, TimerId};
+use highwater_core::{
+    BrokerId, ErrorCode, Event, Fault, LogEvent, MetaEvent, Offset, QuorumRole, ReqId, TimerId,
+};
 
 use crate::alone::{Alone, create, delete, delete_below, produce_of};
 

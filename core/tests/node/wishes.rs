@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use highwater_core::live::{Event, MetaEvent, Response};
-use highwater_core::wire::live::alter_partition_response::{PartitionData, TopicData};
-use highwater_core::wire::live::{AlterPartitionRequest, AlterPartitionResponse};
-use highwater_core::{BrokerId, ErrorCode, Lack, LogEvent, QuorumRole};
+use highwater_core::api::Response;
+use highwater_core::wire::generated::alter_partition_response::{PartitionData, TopicData};
+use highwater_core::wire::generated::{AlterPartitionRequest, AlterPartitionResponse};
+use highwater_core::{BrokerId, ErrorCode, Event, Lack, LogEvent, MetaEvent, QuorumRole};
 
 use crate::alone::Alone;
 use crate::fetch::fence;

@@ -1,6 +1,6 @@
 //! What frames a message: which header goes with which version of which api.
 
-use super::live::apis::APIS;
+use super::generated::apis::APIS;
 
 /// One api: a request and its response.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -12,8 +12,6 @@ extern crate alloc;
 mod error;
 pub mod frame;
 pub mod generated;
-#[doc(hidden)]
-pub mod live;
 mod message;
 mod reader;
 mod types;

@@ -106,11 +106,10 @@ impl File {
         Ok(platform::link_count(&self.0.file).map_err(|e| self.failed("stat", e))? == 0)
     }
 
-    /// Returns true if `path` names this file, and not a copy of it. Unstable.
+    /// Returns true if `path` names this file, and not a copy of it.
     ///
     /// # Errors
     /// If the kernel cannot tell.
-    #[doc(hidden)]
     pub fn is_at(&self, path: &Path) -> io::Result<bool> {
         match platform::is_same_file(&self.0.file, path) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
@@ -166,11 +165,10 @@ impl File {
     }
 
     /// Reads fsynced bytes from the device (O_DIRECT), on another thread. The page cache may still have bytes whose write-back has failed.
-    /// Without direct I/O this is an ordinary read. The handle must not be used for anything else afterwards. Unstable.
+    /// Without direct I/O this is an ordinary read. The handle must not be used for anything else afterwards.
     ///
     /// # Errors
     /// If the device has failed.
-    #[doc(hidden)]
     pub async fn read_stored(&self, position: u64, len: usize) -> io::Result<Bytes> {
         let inner = Arc::clone(&self.0);
         let read =
@@ -309,8 +307,7 @@ impl File {
         }
     }
 
-    /// Returns the path with which the file was opened. Unstable.
-    #[doc(hidden)]
+    /// Returns the path with which the file was opened.
     pub fn path(&self) -> &Path {
         &self.0.path
     }

@@ -3,7 +3,7 @@
 use super::File;
 use crate::platform::Watches;
 
-/// Watches any number of directories with one file descriptor (inotify(7)). Dropping it may block for some milliseconds. Unstable.
+/// Watches any number of directories with one file descriptor (inotify(7)). Dropping it may block for some milliseconds.
 #[derive(Debug)]
 pub struct Watcher(Watches);
 

@@ -94,11 +94,10 @@ impl File {
         Ok(!machine.tree.has_name(&self.0.file, &self.0.path))
     }
 
-    /// Returns true if `path` names this file, and not a copy of it. Unstable.
+    /// Returns true if `path` names this file, and not a copy of it.
     ///
     /// # Errors
     /// Never.
-    #[doc(hidden)]
     pub fn is_at(&self, path: &Path) -> io::Result<bool> {
         let machine = machine::lock(&self.0.machine);
         Ok((machine.tree.find_file(path)).is_ok_and(|named| self.is(&named)))
@@ -114,11 +113,10 @@ impl File {
         read.map_err(|e| self.failed("read", e))
     }
 
-    /// Reads only durable bytes, unlike [`File::read_at`], which also returns those whose fsync has failed. Unstable.
+    /// Reads only durable bytes, unlike [`File::read_at`], which also returns those whose fsync has failed.
     ///
     /// # Errors
     /// A seeded EIO.
-    #[doc(hidden)]
     pub async fn read_stored(&self, position: u64, len: usize) -> io::Result<Bytes> {
         // For the faults and delays of a read.
         self.read_at(position, 0).await?;
@@ -274,8 +272,7 @@ impl File {
         64
     }
 
-    /// Returns the path with which the file was opened. Unstable.
-    #[doc(hidden)]
+    /// Returns the path with which the file was opened.
     pub fn path(&self) -> &Path {
         &self.0.path
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::File;
 use crate::machine;
 
-/// Watches any number of directories. Unstable.
+/// Watches any number of directories.
 #[derive(Debug)]
 pub struct Watcher {
     /// The version of each directory when it was last reported.

@@ -8,7 +8,6 @@ use madsim::task::NodeId;
 
 /// Bytes that one end of a connection is receiving now.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Received<'a> {
     /// The machine that sent them.
     pub from: NodeId,

@@ -1,10 +1,11 @@
 //! What happens at once in a cluster: without it there would be many more states than can be explored. Most of it makes
 //! no difference to anybody when it happens. Some of it narrows what is looked at, and its rule says so.
 
-use highwater_core::live::{Answer, Record, Reply};
+use highwater_core::api::Reply;
+use highwater_core::metadata::Record;
 use highwater_core::replica::{self, Partition};
 use highwater_core::wire::Records;
-use highwater_core::{BrokerId, Fetched, LogId, Node, TimerId};
+use highwater_core::{Answer, BrokerId, Fetched, LogId, Node, TimerId};
 
 use super::{Cluster, ROUNDS};
 use crate::links::{FETCH, Link, is_of_peer};

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use highwater_core::live::{Command, Event, MetaEvent};
-use highwater_core::metadata::Image;
-use highwater_core::{BrokerId, Node, Outcome, QuorumRole};
+use highwater_core::metadata::{Command, Image};
+use highwater_core::{BrokerId, Event, MetaEvent, Node, Outcome, QuorumRole};
 
 use super::Cluster;
 use crate::disk::PowerCut;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::live::Body;
-use highwater_core::wire::live::consumer_group_heartbeat_request::TopicPartitions;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::api::Body;
+use highwater_core::wire::generated::consumer_group_heartbeat_request::TopicPartitions;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, OffsetCommitRequest,
 };
 use highwater_core::wire::{Str, Uuid};

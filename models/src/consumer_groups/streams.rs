@@ -4,12 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::live::Body;
-use highwater_core::wire::live::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
-use highwater_core::wire::live::streams_group_heartbeat_request::{
+use highwater_core::api::Body;
+use highwater_core::wire::generated::consumer_group_heartbeat_response::{
+    Assignment, TopicPartitions,
+};
+use highwater_core::wire::generated::streams_group_heartbeat_request::{
     Subtopology, TaskIds, TopicInfo, Topology,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatResponse, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
     streams_group_heartbeat_response,
 };

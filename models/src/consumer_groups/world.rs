@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::coordinator::{ConsumerGroup, StreamsGroup};
-use highwater_core::live::{Body, Reply, Response};
-use highwater_core::wire::live::FindCoordinatorRequest;
+use highwater_core::wire::generated::FindCoordinatorRequest;
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{BrokerId, Config, ConnId, Node, Offset, ReqId, TimerId};
 

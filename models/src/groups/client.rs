@@ -1,15 +1,15 @@
 //! A member of a group, as its client sees it: it joins, asks for its share, works, and does what it is told.
 
 use bytes::Bytes;
-use highwater_core::live::{Body, Response};
+use highwater_core::api::{Body, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::leave_group_request::MemberIdentity;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::leave_group_request::MemberIdentity;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::sync_group_request::SyncGroupRequestAssignment;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignment;
+use highwater_core::wire::generated::{
     HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, OffsetCommitRequest, SyncGroupRequest,
 };
 use highwater_core::{ConnId, ErrorCode, ReqId};

@@ -3,10 +3,10 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::coordinator::{Classic, Phase};
-use highwater_core::live::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::FindCoordinatorRequest;
+use highwater_core::wire::generated::FindCoordinatorRequest;
 use highwater_core::{BrokerId, Config, ConnId, Node, Offset, ReqId, TimerId};
 
 use super::client::{Asks, Client, Doing};

@@ -7,13 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Command, LATEST_METADATA_VERSION, MetaEvent, Record};
-use highwater_core::metadata::{Image, METADATA_VERSION};
+use highwater_core::metadata::{Command, Image, LATEST_METADATA_VERSION, METADATA_VERSION, Record};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::{FeatureLevelRecord, ProducerIdsRecord};
-use highwater_core::{BrokerId, MetaIndex, ProposalId, QuorumMember, QuorumRole, Time};
-use highwater_raft::live::{Effect, Event};
-use highwater_raft::{Identity, Newcomer, RaftConfig, RaftPeer, Saved, Ticket};
+use highwater_core::wire::generated::{FeatureLevelRecord, ProducerIdsRecord};
+use highwater_core::{BrokerId, MetaEvent, MetaIndex, ProposalId, QuorumMember, QuorumRole, Time};
+use highwater_raft::{Effect, Event, Identity, Newcomer, RaftConfig, RaftPeer, Saved, Ticket};
 
 use super::network::{Befallen, Network, Weather};
 use super::{CAUGHT_UP, COMPANIES, Loss, ONE_LEADER, ONE_ORDER, SAME_IMAGE, SOUND, Step, VOTERS};

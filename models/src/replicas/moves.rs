@@ -2,8 +2,8 @@
 
 use highwater_core::BrokerId;
 use highwater_core::wire::Str;
-use highwater_core::wire::live::AlterPartitionReassignmentsRequest;
-use highwater_core::wire::live::alter_partition_reassignments_request::{
+use highwater_core::wire::generated::AlterPartitionReassignmentsRequest;
+use highwater_core::wire::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 

@@ -2,8 +2,8 @@
 
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::wire::live::ElectLeadersRequest;
-use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::generated::ElectLeadersRequest;
+use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
 use highwater_core::{BrokerId, FlushPolicy, Offset, TimerId};
 
 use super::world::{FOLDER, TOPIC, World, request_id};

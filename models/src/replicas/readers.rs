@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use highwater_core::Offset;
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::ListOffsetsRequest;
-use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_core::wire::generated::ListOffsetsRequest;
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
 
 use super::world::{TOPIC, World, request_id};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use highwater_core::live::{Reply, Response};
+use highwater_core::api::{Reply, Response};
 use highwater_core::metadata::PartitionImage;
 use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::records::{check_stored, read};
@@ -16,7 +16,6 @@ use highwater_core::{
 use super::{BROKERS, Bounds};
 use crate::cluster::Cluster;
 use crate::links::ALTER_PARTITION;
-use crate::released::Surface;
 use crate::rig::produce_request;
 
 /// Controllers that hold no replicas.
@@ -97,12 +96,11 @@ pub(super) fn request_id(number: u64) -> ReqId {
 
 impl World {
     pub(super) fn new(bounds: Bounds, min_in_sync: usize, flush: FlushPolicy) -> Self {
-        Self::governed_by(Surface::Live, CONTROLLERS, bounds, min_in_sync, flush)
+        Self::governed_by(CONTROLLERS, bounds, min_in_sync, flush)
     }
 
     /// The first of these controllers is active.
     fn governed_by(
-        surface: Surface,
         controllers: [BrokerId; 2],
         bounds: Bounds,
         min_in_sync: usize,
@@ -110,7 +108,7 @@ impl World {
     ) -> Self {
         let config = |id| config(id, min_in_sync, flush);
         let controllers = &controllers[..1 + usize::from(bounds.depositions + bounds.blackouts)];
-        let mut cluster = Cluster::with_surface(surface, &BROKERS, controllers, config);
+        let mut cluster = Cluster::new(&BROKERS, controllers, config);
         cluster.create_topic(TOPIC, &BROKERS);
         cluster.links.slow_in_sync = bounds.lags > 0 || bounds.delays > 0 || bounds.depositions > 0;
         if bounds.refusals > 0 {
@@ -146,31 +144,18 @@ impl World {
     /// See [`super::Begins::Governing`].
     pub(super) fn governing(broker: BrokerId, bounds: Bounds, min_in_sync: usize) -> Self {
         let controllers = [broker, CONTROLLERS[0]];
-        Self::governed_by(
-            Surface::Live,
-            controllers,
-            bounds,
-            min_in_sync,
-            FlushPolicy::Sync,
-        )
+        Self::governed_by(controllers, bounds, min_in_sync, FlushPolicy::Sync)
     }
 
     /// See [`super::Begins::Succeeding`].
     pub(super) fn succeeding(broker: BrokerId, bounds: Bounds, min_in_sync: usize) -> Self {
         let controllers = [CONTROLLERS[0], broker];
-        Self::governed_by(
-            Surface::Live,
-            controllers,
-            bounds,
-            min_in_sync,
-            FlushPolicy::Sync,
-        )
+        Self::governed_by(controllers, bounds, min_in_sync, FlushPolicy::Sync)
     }
 
     /// See [`super::Begins::Unsynced`].
-    pub(super) fn unsynced(surface: Surface, bounds: Bounds, min_in_sync: usize) -> Self {
-        let mut this =
-            Self::governed_by(surface, CONTROLLERS, bounds, min_in_sync, FlushPolicy::Os);
+    pub(super) fn unsynced(bounds: Bounds, min_in_sync: usize) -> Self {
+        let mut this = Self::governed_by(CONTROLLERS, bounds, min_in_sync, FlushPolicy::Os);
         let leader = BROKERS[0];
         for _ in 0..2 {
             this.send(leader);

@@ -1,12 +1,12 @@
 //! A member of the share group. It holds one record at a time.
 
-use highwater_core::live::Body;
+use highwater_core::api::Body;
 use highwater_core::share::AckType;
-use highwater_core::wire::live::share_acknowledge_request::{
+use highwater_core::wire::generated::share_acknowledge_request::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch,
 };
-use highwater_core::wire::live::share_fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::{ShareAcknowledgeRequest, ShareFetchRequest};
+use highwater_core::wire::generated::share_fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::{ShareAcknowledgeRequest, ShareFetchRequest};
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{ConnId, Offset, ReqId};
 

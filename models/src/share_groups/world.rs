@@ -1,16 +1,15 @@
 //! The state of the model, its steps and its checks.
 
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::metadata::ResourceType;
 use highwater_core::records::build::BatchBuilder;
 use highwater_core::records::check_stored;
 use highwater_core::records::read::{RecordHeaders, Records, StoredRecord};
 use highwater_core::share::AckType;
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     FindCoordinatorRequest, IncrementalAlterConfigsRequest, ShareGroupHeartbeatRequest,
 };
 use highwater_core::wire::{Str, Uuid};

@@ -1,4 +1,4 @@
-//! Does a replica keep its local copy if the object store loses an upload, or if a broker has the wrong store? Unstable.
+//! Does a replica keep its local copy if the object store loses an upload, or if a broker has the wrong store?
 
 use highwater_core::records::check_stored;
 use highwater_core::remote::RemoteOp;

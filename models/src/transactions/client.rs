@@ -2,15 +2,14 @@
 
 use bytes::Bytes;
 use highwater_core::ErrorCode;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Response};
 use highwater_core::invariant::transactions::Fate;
-use highwater_core::live::{Body, Response};
 use highwater_core::records::build::{NewRecord, Producer, transactional};
-use highwater_core::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use highwater_core::wire::live::txn_offset_commit_request::{
+use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use highwater_core::wire::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, EndTxnRequest, InitProducerIdRequest,
     TxnOffsetCommitRequest,
 };

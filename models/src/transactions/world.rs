@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::coordinator::{Pending, TransactionPhase};
 use highwater_core::invariant::history::Value;
 use highwater_core::invariant::transactions::{
     Fate, Ledger, Written, judge, keeps_order, reads_what_counts, reads_what_stays,
 };
-use highwater_core::live::{Body, Reply, Response};
 use highwater_core::log::PassOver;
 use highwater_core::records::{check_stored, read};
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{FindCoordinatorRequest, OffsetCommitRequest};
+use highwater_core::wire::generated::{FindCoordinatorRequest, OffsetCommitRequest};
 use highwater_core::{BrokerId, Config, ConnId, LogId, Node, Offset, ReqId, TimerId};
 
 use super::client::{Asks, Client, Doing};

@@ -32,7 +32,7 @@ pub(crate) use listing::in_force;
 pub(crate) use logs::COORDINATORS_SEGMENT;
 use logs::MINUTE_MS;
 pub use sources::Properties;
-use values::{NATURAL, POSITIVE, boolean, number};
+use values::{NATURAL, POSITIVE, boolean, number, optional};
 
 type Pairs = BTreeMap<String, String>;
 
@@ -77,6 +77,7 @@ pub(crate) fn defaults() -> Vec<Setting> {
 
 fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     number(pairs, "num.partitions", POSITIVE, &mut to.config.partitions)?;
+    to.config.sets_partitions = pairs.contains_key("num.partitions");
     boolean(
         pairs,
         "auto.create.topics.enable",
@@ -107,17 +108,33 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     )?;
     // Longer intervals mean "never", and would overflow the clock.
     to.config.leader_imbalance_check_ms = seconds.min(i32::MAX.into()) as u64 * 1_000;
-    // The core reads these from `Config::settings`. Only their values are checked here.
-    boolean(pairs, "cluster.founding.enable", &mut true)?;
-    boolean(pairs, "delete.topic.enable", &mut true)?;
-    boolean(pairs, "log.validate.compressed.batches", &mut true)?;
+    let config = &mut to.config;
+    for (key, into) in [
+        ("cluster.founding.enable", &mut config.may_found_cluster),
+        ("delete.topic.enable", &mut config.deletes_topics),
+        (
+            "log.validate.compressed.batches",
+            &mut config.validates_compressed_batches,
+        ),
+        (
+            "unclean.leader.election.enable",
+            &mut config.unclean_leader_election,
+        ),
+    ] {
+        boolean(pairs, key, into)?;
+    }
     number(
         pairs,
         "log.decompressed.batch.max.bytes",
         1 << 20..=1 << 30,
-        &mut 0u32,
+        &mut config.max_decompressed_batch_bytes,
     )?;
-    boolean(pairs, "unclean.leader.election.enable", &mut false)?;
+    optional(
+        pairs,
+        "max.decompressed.message.bytes",
+        POSITIVE,
+        &mut config.max_decompressed_bytes,
+    )?;
     let is_valid_id =
         |id: &String| id.len() <= 255 && id.bytes().all(|byte| byte.is_ascii_graphic());
     if !pairs.get("cluster.id").is_none_or(is_valid_id) {
@@ -125,6 +142,8 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
             "cluster.id: expected at most 255 ASCII characters, without spaces".to_owned(),
         );
     }
+    let cluster_id = pairs.get("cluster.id").filter(|id| !id.is_empty());
+    to.config.cluster_id = cluster_id.map(|id| id.as_str().into());
     number(
         pairs,
         "offset.metadata.max.bytes",
@@ -162,8 +181,6 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
             "producer.id.expiration.check.interval.ms",
             &mut to.config.producer_id_check_ms,
         ),
-        // The core reads this one from `Config::settings`.
-        ("max.decompressed.message.bytes", &mut 0),
     ] {
         number(pairs, key, POSITIVE, into)?;
     }

@@ -64,7 +64,6 @@ impl Default for MaxConnections {
 
 /// The settings of tiered storage that the core does not need.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RemoteSettings {
     /// `remote.log.storage.*`. It is used only if `Config::has_remote_storage`.
     pub location: Location,
@@ -174,8 +173,7 @@ fn default_threads() -> usize {
 }
 
 impl Settings {
-    /// Opens the object store, with its trust store or else the system's certificates. Unstable.
-    #[doc(hidden)]
+    /// Opens the object store, with its trust store or else the system's certificates.
     pub fn open_store(&self) -> std::io::Result<Store> {
         let configured = self.security.store.as_ref();
         Store::open_with_tls(
@@ -195,6 +193,14 @@ impl Settings {
     pub fn new(data: PathBuf, listen: &str) -> Self {
         let mut config = Config::new(BrokerId(1), "localhost", 0);
         config.settings = crate::config::properties::defaults();
+        config.inherits_min_isr = true;
+        config.validates_compressed_batches = true;
+        config.remote_delete_delay_ms = 24 * 3_600_000;
+        (
+            config.wanted_offsets_factor,
+            config.wanted_transactions_factor,
+        ) = (3, 3);
+        config.wanted_transactions_min_isr = 2;
         config.offsets_segment_bytes = Some(crate::config::properties::COORDINATORS_SEGMENT);
         config.transactions_segment_bytes = Some(crate::config::properties::COORDINATORS_SEGMENT);
         Self {

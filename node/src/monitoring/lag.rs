@@ -3,11 +3,10 @@
 use std::io;
 use std::sync::Arc;
 
-use highwater_core::live::uncommitted;
 use highwater_core::log::ReadPlan;
-use highwater_core::observe::{OffsetSeen, share_offsets, unread_remote};
+use highwater_core::observe::{OffsetSeen, share_offsets, uncommitted, unread_remote};
 use highwater_core::records::{HEADER_LEN, Header, Walk};
-use highwater_core::wire::live::ShareProgress;
+use highwater_core::wire::generated::ShareProgress;
 use highwater_core::{LogId, Offset};
 
 use super::View;

@@ -4,10 +4,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use highwater_core::live::{Answer, ask_leader};
+use highwater_core::observe::ask_leader;
 use highwater_core::records::Batch;
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, CallId, ErrorCode, Fetched, FetchedPartition, Offset, Peer};
+use highwater_core::{
+    Answer, BrokerId, CallId, ErrorCode, Fetched, FetchedPartition, Offset, Peer,
+};
 use tokio::sync::mpsc;
 
 use super::lag::{Lag, MAX_SKIPPED, age, has_records};

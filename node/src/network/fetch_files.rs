@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
-use highwater_core::api::{Origin, RecordsResponse};
-use highwater_core::live::FetchReply;
+use highwater_core::api::{FetchReply, Origin, RecordsResponse};
 use highwater_core::log::ReadPlan;
 use highwater_core::{ErrorCode, Fault, LogEvent};
 

@@ -15,8 +15,7 @@ pub(crate) mod security;
 pub(crate) mod socket_writer;
 pub(crate) mod validation;
 
-use highwater_core::api::Origin;
-use highwater_core::live::Request;
+use highwater_core::api::{Origin, Request};
 use highwater_core::{ConnId, ReqId};
 
 use crate::storage::ranges::Unreadable;

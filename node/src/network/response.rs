@@ -5,10 +5,9 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::api::RecordsResponse;
-use highwater_core::live::{FetchReply, Response};
+use highwater_core::api::{FetchReply, RecordsResponse, Response};
 use highwater_core::log::Aborted;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     FetchRequest, ResponseHeader, ShareFetchRequest, ShareFetchResponse,
 };
 use highwater_core::wire::{Message, Records, Request as _, Writer, frame};

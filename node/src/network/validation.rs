@@ -79,14 +79,14 @@ impl Validator {
 
     /// Applies `log.validate.compressed.batches` and `log.decompressed.batch.max.bytes`.
     pub(crate) fn validating(self, config: &Config) -> Self {
-        let validation = config.validates_compressed_batches().then_some(Demands {
+        let validation = config.validates_compressed_batches.then_some(Demands {
             compression: None,
             keys: false,
             max_bytes: u32::MAX,
         });
         Self {
             validation,
-            max_decompressed_bytes: config.max_decompressed_batch_bytes(),
+            max_decompressed_bytes: config.max_decompressed_batch_bytes,
             ..self
         }
     }

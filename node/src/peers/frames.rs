@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::BrokerId;
-use highwater_core::wire::live::RaftFrameRequest;
+use highwater_core::wire::generated::RaftFrameRequest;
 use highwater_core::wire::{Message, Request as _, Str, Uuid};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 

@@ -6,10 +6,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Answer, Request};
-use highwater_core::wire::live::{ForwardedRequest, RequestHeader, ResponseHeader};
+use highwater_core::api::Request;
+use highwater_core::wire::generated::{ForwardedRequest, RequestHeader, ResponseHeader};
 use highwater_core::wire::{Message, Reader, Request as _, Str, WireError, Writer, frame};
-use highwater_core::{CallId, Peer, mutant};
+use highwater_core::{Answer, CallId, Peer, mutant};
 use tokio::sync::{Notify, mpsc};
 
 use super::Event;

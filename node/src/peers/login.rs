@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_core::wire::live::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use highwater_core::wire::generated::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use highwater_core::wire::{Message, Reader, Request, Str};
 use highwater_security::ClientSecurity;
 use highwater_security::sasl::Login;

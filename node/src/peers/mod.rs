@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use highwater_core::live::{Body, Request};
+use highwater_core::api::{Body, Request};
 use highwater_core::wire::Str;
 use highwater_core::{BrokerId, CallId, Peer, QuorumMember};
 use highwater_security::ClientSecurity;
@@ -43,7 +43,7 @@ const QUEUED: usize = 4096;
     reason = "nearly all events are the large one, and a box would cost each an allocation"
 )]
 pub(crate) enum Event {
-    Answered(Peer, CallId, highwater_core::live::Answer),
+    Answered(Peer, CallId, highwater_core::Answer),
     /// No response will come.
     CallLost(Peer, CallId),
 }

@@ -1,10 +1,9 @@
 //! Brokers that answer, hang up, keep silent, and are away.
 
 use bytes::{Bytes, BytesMut};
-use highwater_core::api::{Client, Origin};
-use highwater_core::live;
-use highwater_core::live::{Answer, Response};
-use highwater_core::wire::live::{
+use highwater_core::Answer;
+use highwater_core::api::{Client, Origin, Response};
+use highwater_core::wire::generated::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, RequestHeader, ResponseHeader,
 };
 use highwater_core::wire::{Message, Reader, Writer};
@@ -295,7 +294,7 @@ fn brokers_apis_are_not_served_to_clients() {
         task::spawn(async move {
             doors.clients(vec![listener]).await;
         });
-        assert!(live::served(63, Origin::Client).is_none());
+        assert!(highwater_core::api::served(63, Origin::Client).is_none());
         peers.call(OTHER, CallId(1), heartbeat(0));
         assert_eq!(told(&mut events).await, (1, None));
     });

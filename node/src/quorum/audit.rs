@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use highwater_raft::Saved;
-use highwater_raft::live::{Effect, Event};
+use highwater_raft::{Effect, Event, Saved};
 
 use super::journal::{FILE, FOLDER, frame};
 use crate::telemetry::audit::{Step, report};

@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use highwater_core::BrokerId;
-use highwater_core::live::Sign;
+use highwater_core::{BrokerId, Sign};
 
 use crate::io::clock;
 

@@ -7,11 +7,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use highwater_core::BrokerId;
 use highwater_core::health::LATER_METADATA;
-use highwater_core::live::{Event, Sign};
 use highwater_core::metadata::Image;
 use highwater_core::wire::Str;
+use highwater_core::{BrokerId, Event, Sign};
 use highwater_raft::Saved;
 
 use super::journal::{FILE, FOLDER, read_intact, read_intact_file};

@@ -15,11 +15,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use highwater_core::live::{MetaEvent, Sign};
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, QuorumMember};
-use highwater_raft::live::{Effect, Event as RaftEvent, Start};
-use highwater_raft::{RaftConfig, RaftPeer, Saved};
+use highwater_core::{BrokerId, MetaEvent, QuorumMember, Sign};
+use highwater_raft::{Effect, Event as RaftEvent, RaftConfig, RaftPeer, Saved, Start};
 use tokio::sync::mpsc;
 
 use crate::io::{clock, task};

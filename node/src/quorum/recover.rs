@@ -32,7 +32,6 @@ use crate::tiering::Inventory;
 
 /// What a recovery makes of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum RecoveryKind {
     /// The only voter of a cluster that clients know by the former id.
     #[default]
@@ -45,7 +44,6 @@ pub enum RecoveryKind {
 
 /// The options of [`recover`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Recovery {
     /// What the node becomes.
     pub kind: RecoveryKind,
@@ -59,7 +57,6 @@ pub struct Recovery {
 
 /// The metadata that [`recover`] has found, and what it has done.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Recovered {
     /// The term and the index of the metadata log's last entry, if it has one.
     pub last_entry: Option<(u64, u64)>,
@@ -215,7 +212,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             }
             new_markers = Some((store, keys, inventory));
         }
-        let is_known = keeps_id || !options.is_dry_run || settings.config.cluster_id().is_some();
+        let is_known = keeps_id || !options.is_dry_run || settings.config.cluster_id.is_some();
         found.cluster_id = image
             .public_cluster_id()
             .filter(|_| is_known)
@@ -300,7 +297,10 @@ fn check_founder(
     image: &Image,
     source: &Path,
 ) -> io::Result<()> {
-    let (former, configured) = (image.public_cluster_id(), settings.config.cluster_id());
+    let (former, configured) = (
+        image.public_cluster_id(),
+        settings.config.cluster_id.as_deref(),
+    );
     match options.kind {
         _ if former.is_none() => refuse(&format!(
             "{} has no metadata: recover a node that has it, or name an offline copy or a former.* directory with --from",

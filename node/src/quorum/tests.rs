@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Command, MetaEvent, Record};
-use highwater_core::wire::live::ProducerIdsRecord;
-use highwater_core::{BrokerId, ProposalId, QuorumRole, Time};
+use highwater_core::metadata::{Command, Record};
+use highwater_core::wire::generated::ProducerIdsRecord;
+use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, Time};
 use highwater_io_sim::fault::{self, DiskKnobs};
 
 use super::journal::Next;

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use highwater_core::live::{Body, Request};
+use highwater_core::api::{Body, Request};
 use highwater_core::metadata::Image;
 use highwater_core::{ConnId, ReqId};
 
@@ -215,7 +215,7 @@ impl Backlog {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use highwater_core::wire::live::MetadataRequest;
+    use highwater_core::wire::generated::MetadataRequest;
 
     use super::*;
 

@@ -1,8 +1,7 @@
 //! Turns the events of the node's parts into inputs of the core.
 
-use highwater_core::live::{Effect, Event as CoreEvent, MetaEvent, Sign};
 use highwater_core::metadata::JOURNAL_METADATA_VERSION;
-use highwater_core::{Lost, Note};
+use highwater_core::{Effect, Event as CoreEvent, Lost, MetaEvent, Notice, Sign};
 
 use super::Shard;
 use crate::io::buggify;
@@ -57,7 +56,7 @@ impl Shard {
                 self.handle(CoreEvent::Found(Sign::UnrecoveredObjects(directories)))
             }
             Event::Tiering(tiering::Event::CheckFailed(error)) => {
-                self.outbox.push(Effect::Note(Note::RemoteFailed {
+                self.outbox.push(Effect::Notice(Notice::RemoteFailed {
                     operation: "check",
                     folder: String::new(),
                     error,
@@ -109,7 +108,7 @@ impl Shard {
 
     fn on_metadata(&mut self, event: MetaEvent) -> Result<(), String> {
         self.handle(CoreEvent::Meta(event));
-        if let Some(configured) = self.own.settings.config.cluster_id()
+        if let Some(configured) = self.own.settings.config.cluster_id.as_deref()
             && self.node.image().excludes_cluster_id(configured)
         {
             return Err(format!(

@@ -15,8 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use highwater_core::invariant::watch::Watch;
-use highwater_core::live::{Event as CoreEvent, Outbox, Sign};
-use highwater_core::{ConnId, Node, Now, Wall};
+use highwater_core::{ConnId, Event as CoreEvent, Node, Now, Outbox, Sign, Wall};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::descriptors::Descriptors;
@@ -39,7 +38,7 @@ use crate::telemetry::counts::Counts;
 use crate::tiering::Remote;
 use backlog::Backlog;
 pub(crate) use events::Event;
-use notices::Notices;
+use notices::RecentNotices;
 use requests::Connection;
 use turns::TurnBudget;
 
@@ -52,7 +51,7 @@ pub(crate) struct Shard {
     storage: Storage,
     peers: Peers,
     /// The voter of the metadata quorum.
-    quorum: mpsc::UnboundedSender<highwater_raft::live::Event>,
+    quorum: mpsc::UnboundedSender<highwater_raft::Event>,
     connections: BTreeMap<ConnId, Connection>,
     unsent: ResponseBudget,
     topics: Validator,
@@ -75,7 +74,7 @@ pub(crate) struct Shard {
     policy: Arc<Policy>,
     /// The dynamic broker configs that were applied last.
     dynamic: BTreeMap<String, String>,
-    notices: Notices,
+    notices: RecentNotices,
 }
 
 /// What is the node's own, and not the core's: some of it can be changed while it runs.
@@ -99,7 +98,7 @@ impl Shard {
         inbox: mpsc::UnboundedReceiver<Event>,
         storage: Storage,
         peers: Peers,
-        quorum: mpsc::UnboundedSender<highwater_raft::live::Event>,
+        quorum: mpsc::UnboundedSender<highwater_raft::Event>,
         serving: oneshot::Sender<()>,
         own: Own,
     ) -> Self {
@@ -127,7 +126,7 @@ impl Shard {
             own,
             counts: Arc::new(Counts::new()),
             dynamic: BTreeMap::new(),
-            notices: Notices::default(),
+            notices: RecentNotices::default(),
         }
     }
 

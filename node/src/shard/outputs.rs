@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
 use highwater_batches::Options;
-use highwater_core::live::{Effect, Event as CoreEvent, Reply, Response};
+use highwater_core::api::{Reply, Response};
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::{Fault, Note, SegmentOp};
+use highwater_core::{Effect, Event as CoreEvent, Fault, Notice, SegmentOp};
 
 use super::{Shard, now};
 use crate::config::properties;
 use crate::network::response::Answer;
+use crate::network::security::Audit;
 use crate::storage::Assignment;
 use crate::telemetry::events;
 
@@ -60,7 +61,8 @@ impl Shard {
 
     async fn route(&mut self, output: Effect) -> Result<(), String> {
         match &output {
-            Effect::Note(note @ Note::RemoteFailed { .. }) => self.own.remote.report(note),
+            Effect::Notice(note @ Notice::RemoteFailed { .. }) => self.own.remote.report(note),
+            Effect::Notice(notice) if !self.notices.admit(notice) => {}
             output => events::report_output(output),
         }
         match output {
@@ -177,31 +179,37 @@ impl Shard {
             Effect::Propose(id, command) => {
                 let _ = self
                     .quorum
-                    .send(highwater_raft::live::Event::Propose(id, command));
+                    .send(highwater_raft::Event::Propose(id, command));
             }
             Effect::ChangeVoters(id, change) => {
                 let _ = self
                     .quorum
-                    .send(highwater_raft::live::Event::ChangeVoters(id, change));
+                    .send(highwater_raft::Event::ChangeVoters(id, change));
             }
             Effect::Yield => {
-                let _ = self.quorum.send(highwater_raft::live::Event::Yield);
+                let _ = self.quorum.send(highwater_raft::Event::Yield);
             }
             Effect::Close(conn) => {
                 self.connections.remove(&conn);
             }
-            Effect::Note(note) => {
+            Effect::Notice(note) => {
                 self.counts.on_note(&note);
                 match note {
-                    Note::Registered { .. } => {
+                    Notice::Registered { .. } => {
                         self.registered.store(true, Ordering::Relaxed);
                         self.own.incarnations.confirm();
                     }
-                    Note::LogFailed {
+                    Notice::LogFailed {
                         folder,
                         fault: Fault::Diverged { .. },
                         ..
                     } => self.storage.store_divergence(folder),
+                    Notice::TopicsRequested {
+                        topics,
+                        principal,
+                        host,
+                        client_id,
+                    } => Audit::log_implicit(&topics, &principal, &host, &client_id),
                     _ => {}
                 }
             }
@@ -225,7 +233,6 @@ impl Shard {
                 self.counts.on_log_removed(log);
                 self.storage.quarantine(log, folder);
             }
-            Effect::Notice(notice) => self.notices.log(notice),
             Effect::Report(finding) => self.storage.store(*finding),
             Effect::Discard(names) => {
                 (names.iter()).for_each(|name| self.storage.discard(name.to_string()))
@@ -250,7 +257,7 @@ impl Shard {
             if let Some(consequence) =
                 properties::consequence(key, value, self.own.settings.config.flush)
             {
-                events::report(events::NodeEvent::Core(&Note::ConfigIgnored {
+                events::report(events::NodeEvent::Core(&Notice::ConfigIgnored {
                     resource: Str::from(format!("broker {}", self.own.settings.config.broker)),
                     key: key.as_str().into(),
                     value: value.as_str().into(),

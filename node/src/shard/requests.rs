@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::api::{Origin, RecordsResponse};
-use highwater_core::live::{Event as CoreEvent, FetchReply, Request};
+use highwater_core::api::{FetchReply, Origin, RecordsResponse, Request};
 use highwater_core::security::QuotaKind;
-use highwater_core::{Lost, ReqId};
+use highwater_core::{Event as CoreEvent, Lost, ReqId};
 
 use super::Shard;
 use super::backlog::{Class, Queued};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::ReqId;
-use highwater_core::live::{Body, Request};
+use highwater_core::api::{Body, Request};
 
 use super::Shard;
 use super::backlog::{Class, Queued};

@@ -3,9 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use highwater_core::api::{Client, Origin};
-use highwater_core::live::{Body, Request};
-use highwater_core::wire::live::ListGroupsRequest;
+use highwater_core::api::{Body, Client, Origin, Request};
+use highwater_core::wire::generated::ListGroupsRequest;
 use highwater_core::{Boot, ReqId};
 
 use super::*;
@@ -33,7 +32,7 @@ fn shard() -> Sender<network::Event> {
         directory: [3; 16],
         stopped_epoch: None,
     };
-    let node = Node::new(settings.config.clone(), boot);
+    let node = Node::start(settings.config.clone(), boot, Vec::new(), None);
     let logs = Storage::new(
         options(&settings.data),
         Sender::new(&events, Event::Storage),

@@ -6,8 +6,7 @@
 
 use std::time::Duration;
 
-use highwater_core::Lost;
-use highwater_core::live::{Effect, Event as CoreEvent};
+use highwater_core::{Effect, Event as CoreEvent, Lost};
 
 use super::sharing::Shareable;
 use super::{Event, Shard};

@@ -8,9 +8,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use highwater_core::live::Event;
 use highwater_core::metadata::Image;
-use highwater_core::{BrokerId, MetaIndex, Node};
+use highwater_core::{BrokerId, Event, MetaIndex, Node};
 use tokio::sync::mpsc;
 
 use super::Storage;

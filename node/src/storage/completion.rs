@@ -3,10 +3,11 @@
 use std::io;
 
 use bytes::Bytes;
-use highwater_core::live::{CorruptRange, Sign};
 use highwater_core::log::ReadPlan;
 use highwater_core::share::Scanned;
-use highwater_core::{Fault, Gen, Lack, LogEvent, LogId, Offset, ReadId, SegmentId};
+use highwater_core::{
+    CorruptRange, Fault, Gen, Lack, LogEvent, LogId, Offset, ReadId, SegmentId, Sign,
+};
 
 use super::Storage;
 use super::blocked_tail::TailAttempt;

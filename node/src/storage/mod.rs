@@ -128,7 +128,7 @@ impl Options {
             recovery_piece_bytes: settings.recovery_piece_bytes,
             compaction_key_bytes: settings.compaction_key_bytes,
             scrub_bytes_per_second: settings.scrub_bytes_per_second,
-            max_decompressed_bytes: settings.config.max_decompressed_batch_bytes(),
+            max_decompressed_bytes: settings.config.max_decompressed_batch_bytes,
         }
     }
 }

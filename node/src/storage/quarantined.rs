@@ -4,9 +4,8 @@ use std::io;
 use std::path::Path;
 
 use highwater_core::finding::Cause;
-use highwater_core::live::{QuarantinedCopy, QuarantinedLog, StoredRecord};
 use highwater_core::records::{Header, check_stored};
-use highwater_core::{Offset, recovery};
+use highwater_core::{Offset, QuarantinedCopy, QuarantinedLog, StoredRecord, recovery};
 
 use super::bookmark::Bookmark;
 use super::checkpoint::{self, read_mark};

@@ -5,9 +5,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use highwater_core::live::CorruptRange;
 use highwater_core::log::Scrub;
-use highwater_core::{LogEvent, LogId};
+use highwater_core::{CorruptRange, LogEvent, LogId};
 
 use super::free_space::spare;
 use super::{Storage, resync};

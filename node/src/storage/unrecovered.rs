@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use highwater_core::finding::Finding;
 use highwater_core::health::ROLLED_BACK;
-use highwater_core::live::{QuarantinedCopy, Sign};
+use highwater_core::{QuarantinedCopy, Sign};
 use tokio::sync::mpsc;
 
 use super::bookmark::mark_recovered;

@@ -3,8 +3,7 @@
 use std::cell::Cell;
 
 use bytes::Bytes;
-use highwater_core::live::{Effect, Event};
-use highwater_core::{BrokerId, Node};
+use highwater_core::{BrokerId, Effect, Event, Node};
 
 /// A step of a node.
 #[derive(Clone, Copy, Debug)]

@@ -9,7 +9,7 @@ use std::time::Duration;
 use highwater_core::api::Origin;
 use highwater_core::coordinator::{GroupState, Phase};
 use highwater_core::wire::{Str, frame};
-use highwater_core::{LogId, Note};
+use highwater_core::{LogId, Notice};
 
 use super::topic_bytes::{RecordBytes, TopicBytes};
 use crate::io::clock;
@@ -84,11 +84,11 @@ impl Counts {
     }
 
     /// Counts an event of the core.
-    pub(crate) fn on_note(&self, note: &Note) {
+    pub(crate) fn on_note(&self, note: &Notice) {
         let add =
             |counter: &AtomicU64, count: usize| counter.fetch_add(count as u64, Ordering::Relaxed);
         match note {
-            Note::IsrChanged { from, to, .. } => {
+            Notice::IsrChanged { from, to, .. } => {
                 add(
                     &self.isr_shrinks,
                     from.iter().filter(|id| !to.contains(id)).count(),
@@ -98,30 +98,30 @@ impl Counts {
                     to.iter().filter(|id| !from.contains(id)).count(),
                 );
             }
-            Note::SegmentUploaded { bytes, .. } => _ = add(&self.uploaded_bytes, *bytes as usize),
-            Note::RemoteFetched { log, bytes } => {
+            Notice::SegmentUploaded { bytes, .. } => _ = add(&self.uploaded_bytes, *bytes as usize),
+            Notice::RemoteFetched { log, bytes } => {
                 add(&self.remote_fetched_bytes, *bytes as usize);
                 self.on_fetched(*log, *bytes);
             }
-            Note::RemoteFailed {
+            Notice::RemoteFailed {
                 operation, error, ..
             } => {
                 *lock(&self.remote_errors)
                     .entry((operation, error.cause.name()))
                     .or_default() += 1
             }
-            Note::DataLost { .. } => _ = add(&self.data_losses, 1),
-            Note::AccessDenied { .. } => _ = add(&self.denials, 1),
-            Note::LeaderStarted { .. } => _ = add(&self.leaderships, 1),
-            Note::GroupStateChanged {
+            Notice::DataLost { .. } => _ = add(&self.data_losses, 1),
+            Notice::AccessDenied { .. } => _ = add(&self.denials, 1),
+            Notice::LeaderStarted { .. } => _ = add(&self.leaderships, 1),
+            Notice::GroupStateChanged {
                 state: Phase::Stable,
                 ..
             }
-            | Note::StreamsGroupStateChanged {
+            | Notice::StreamsGroupStateChanged {
                 state: GroupState::Stable,
                 ..
             }
-            | Note::ConsumerGroupStateChanged {
+            | Notice::ConsumerGroupStateChanged {
                 state: GroupState::Stable,
                 ..
             } => _ = add(&self.rebalances, 1),

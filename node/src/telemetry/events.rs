@@ -7,22 +7,20 @@
 use std::io;
 use std::path::Path;
 
-use highwater_core::live::Effect;
 use highwater_core::wire::Request as _;
-use highwater_core::wire::live::AlterPartitionRequest;
-use highwater_core::{LogId, Note, SegmentOp};
+use highwater_core::wire::generated::AlterPartitionRequest;
+use highwater_core::{Effect, LogId, Notice, SegmentOp};
 use highwater_raft::Newcomer;
 
 /// Something that happened in a node.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 #[cfg_attr(
     not(simulated),
     expect(unreachable_pub, reason = "only the simulated build exports it")
 )]
 pub enum NodeEvent<'a> {
     /// An event of the core.
-    Core(&'a Note),
+    Core(&'a Notice),
     /// A leader sent AlterPartition to the controller.
     IsrChangeRequested,
     /// The checkpoint of this log is about to be written.
@@ -63,7 +61,7 @@ pub enum NodeEvent<'a> {
 
 /// Logs an event, and passes it to the observer if there is one.
 pub(crate) fn report(event: NodeEvent<'_>) {
-    super::notes::write(event);
+    super::notices::write(event);
     #[cfg(simulated)]
     if let Some(observer) = OBSERVER.get() {
         observer(event);
@@ -73,7 +71,7 @@ pub(crate) fn report(event: NodeEvent<'_>) {
 /// Reports the event that an output of the core stands for, if any.
 pub(crate) fn report_output(output: &Effect) {
     match output {
-        Effect::Note(note) => report(NodeEvent::Core(note)),
+        Effect::Notice(note) => report(NodeEvent::Core(note)),
         Effect::Call(_, _, request) if request.key() == AlterPartitionRequest::API_KEY => {
             report(NodeEvent::IsrChangeRequested);
         }

@@ -4,5 +4,5 @@
 pub(crate) mod audit;
 pub(crate) mod counts;
 pub(crate) mod events;
-mod notes;
+mod notices;
 mod topic_bytes;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use highwater_core::metadata::Image;
 use highwater_core::remote::{Cause, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult};
-use highwater_core::{BrokerId, Config, Node, Note};
+use highwater_core::{BrokerId, Config, Node, Notice};
 
 pub(crate) use inventory::Inventory;
 pub use read::read_index;
@@ -203,9 +203,9 @@ impl Remote {
         });
     }
 
-    /// Storage a [`Note::RemoteFailed`], unless one like it was logged a moment ago.
-    pub(crate) fn report(&mut self, note: &Note) {
-        if let Note::RemoteFailed {
+    /// Logs a [`Notice::RemoteFailed`], unless one like it was logged a moment ago.
+    pub(crate) fn report(&mut self, note: &Notice) {
+        if let Notice::RemoteFailed {
             operation, error, ..
         } = note
         {

@@ -98,8 +98,7 @@ impl Validator {
         age >= self.refresh_interval || self.has_missed_key.load(Ordering::Relaxed)
     }
 
-    /// Returns true if the token in a client's message names a key that the set does not have. Unstable.
-    #[doc(hidden)]
+    /// Returns true if the token in a client's message names a key that the set does not have.
     pub fn lacks_key_for(&self, message: &[u8]) -> bool {
         let key_id = || {
             let (_, token) = messages::bearer(str::from_utf8(message).ok()?).ok()?;

@@ -51,8 +51,7 @@ pub(super) fn extensions(keys: &Keys<'_>, entry: Option<&Entry>) -> Result<Secre
 }
 
 impl Mechanism {
-    /// Returns warnings about the options of the mechanism's JAAS entry that have no effect. Blocks. Unstable.
-    #[doc(hidden)]
+    /// Returns warnings about the options of the mechanism's JAAS entry that have no effect. Blocks.
     pub fn ignored_options(self, keys: &Keys<'_>) -> Vec<String> {
         let Ok(Some(entry)) = self.jaas(&keys.of_mechanism(self.name())) else {
             return Vec::new();

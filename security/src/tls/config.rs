@@ -139,8 +139,7 @@ impl Tls {
         Ok(Session::new(connection.into()))
     }
 
-    /// Returns a client's `rustls::ClientConfig`. Its type is erased, because the caller may be built without rustls. Unstable.
-    #[doc(hidden)]
+    /// Returns a client's `rustls::ClientConfig`. Its type is erased, because the caller may be built without rustls.
     pub fn client_config(&self) -> Option<Box<dyn std::any::Any>> {
         Some(Box::new(ClientConfig::clone(
             self.loaded().client.as_ref()?,

@@ -16,7 +16,6 @@ use super::{Role, Tls};
 use crate::keys::{ConfigError, Keys};
 
 /// Returns a client for `uri` with the `ssl.*` keys. Outside this crate, it is only for the `highwater` command.
-#[doc(hidden)]
 pub fn http_agent(
     keys: &Keys<'_>,
     uri: &Uri,

@@ -23,7 +23,6 @@ use std::io;
 cfg_select! {
     feature = "tls" => {
         pub use config::Tls;
-        #[doc(hidden)]
         pub use https::http_agent;
         use session::Session;
     }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use highwater_core::live::Effect;
-use highwater_core::{BrokerId, Notice};
+use highwater_core::{BrokerId, Effect, Notice};
 
 use super::{Checked, require};
 

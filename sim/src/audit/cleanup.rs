@@ -1,7 +1,6 @@
 //! No broker starts a compaction with configs that are reported as outdated.
 
-use highwater_core::live::Effect;
-use highwater_core::{Node, SegmentOp};
+use highwater_core::{Effect, Node, SegmentOp};
 
 use super::{Checked, require};
 

@@ -4,13 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::coordinator::TRANSACTIONS_TOPIC;
-use highwater_core::live::{Body, Effect, Event, Reply, Response};
 use highwater_core::records::read::{Records, StoredRecord};
 use highwater_core::replica::Partition;
-use highwater_core::wire::live::TransactionLogValue;
+use highwater_core::wire::generated::TransactionLogValue;
 use highwater_core::wire::{Message, Reader, Str, Uuid};
-use highwater_core::{Append, BrokerId, Cut, Epoch, FlushPolicy, LogEvent, Node, Offset, ReqId};
+use highwater_core::{
+    Append, BrokerId, Cut, Effect, Epoch, Event, FlushPolicy, LogEvent, Node, Offset, ReqId,
+};
 
 use super::{Checked, require};
 

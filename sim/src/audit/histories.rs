@@ -4,8 +4,7 @@
 //! Such a quarantine loses nothing, so no other check sees it. But the replica copies its whole log again, and keeps the former for good.
 
 use highwater_core::finding::Cause;
-use highwater_core::live::Effect;
-use highwater_core::{BrokerId, SegmentOp};
+use highwater_core::{BrokerId, Effect, SegmentOp};
 
 /// Describes the first such quarantine among the effects.
 pub(super) fn quarantine_in(me: BrokerId, effects: &[Effect]) -> Option<String> {

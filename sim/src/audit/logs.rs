@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use highwater_core::live::{Effect, Event};
 use highwater_core::recovery::Recovered;
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, Cut, Fault, LogEvent, LogId, Node, Offset, SegmentOp};
+use highwater_core::{
+    BrokerId, Cut, Effect, Event, Fault, LogEvent, LogId, Node, Offset, SegmentOp,
+};
 use highwater_io_sim::entropy::Stream;
 use highwater_io_sim::shadow::{self, Survivors};
 use highwater_io_sim::{disk, fault};

@@ -1,7 +1,6 @@
 //! A leader writes the lost markers of uploaded transactions first. A later transaction of the same producer id would decide them otherwise.
 
-use highwater_core::Node;
-use highwater_core::live::Effect;
+use highwater_core::{Effect, Node};
 
 use super::{Checked, require};
 

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::live::Effect;
 use highwater_core::wire::Uuid;
-use highwater_core::{Node, Offset, SegmentOp};
+use highwater_core::{Effect, Node, Offset, SegmentOp};
 use highwater_io_sim::store;
 
 use super::{Checked, require};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::live::{Body, Effect, Event, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::security::{Acl, Operation, Pattern, Permission, Resource};
 use highwater_core::wire::{Records, Str, Uuid};
-use highwater_core::{BrokerId, Node, ReqId};
+use highwater_core::{BrokerId, Effect, Event, Node, ReqId};
 
 use super::{Checked, require};
 

@@ -6,11 +6,9 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use highwater::audit::MetadataLog;
-use highwater_core::live::{Event, MetaEvent};
-use highwater_core::{BrokerId, Node};
+use highwater_core::{BrokerId, Event, MetaEvent, Node};
 use highwater_io_sim::shadow;
-use highwater_raft::Saved;
-use highwater_raft::live::Audit;
+use highwater_raft::{Audit, Saved};
 use madsim::task::NodeId;
 
 use super::{Checked, Machines, require};

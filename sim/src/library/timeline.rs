@@ -12,7 +12,7 @@ use std::fmt::Arguments;
 use std::time::Duration;
 
 use highwater::NodeEvent;
-use highwater_core::Note;
+use highwater_core::Notice;
 use highwater_io_sim::clock;
 pub(crate) use highwater_testkit::printable;
 use highwater_testkit::timeline::Kind;
@@ -190,7 +190,7 @@ pub(crate) fn end_leadership(machine: NodeId) {
 }
 
 pub(crate) fn on_node_event(event: NodeEvent<'_>) {
-    if let NodeEvent::Core(Note::LeaderStarted { folder, .. }) = event {
+    if let NodeEvent::Core(Notice::LeaderStarted { folder, .. }) = event {
         begin(madsim::plugin::node(), Span::Leader(folder.clone()), folder);
     }
 }

@@ -78,6 +78,9 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.config.offsets_replication_factor = plan.offsets_replication_factor;
     settings.config.transactions_replication_factor = plan.offsets_replication_factor;
     settings.config.transactions_min_insync_replicas = plan.min_insync_replicas;
+    settings.config.wanted_offsets_factor = plan.offsets_replication_factor;
+    settings.config.wanted_transactions_factor = plan.offsets_replication_factor;
+    settings.config.wanted_transactions_min_isr = plan.min_insync_replicas;
     settings.config.min_insync_replicas = plan.min_insync_replicas;
     settings.config.has_remote_storage = plan.has(Feature::Tiered);
     let threads = match (plan.has(Feature::ThreadPools), id % 2) {

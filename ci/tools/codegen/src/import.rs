@@ -108,7 +108,6 @@ fn message(text: &str) -> Result<Option<Message>, String> {
         versions,
         flexible: range(&json, "flexibleVersions")?,
         unstable: json["latestVersionUnstable"].as_bool().unwrap_or(false),
-        extensible: false,
         fields: fields(&json, versions)?,
         structs,
     }))

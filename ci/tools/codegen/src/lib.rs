@@ -4,7 +4,6 @@
 mod field;
 pub mod import;
 pub mod layout;
-mod live;
 mod message;
 pub mod names;
 pub mod notation;

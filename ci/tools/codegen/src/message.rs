@@ -24,34 +24,21 @@ const IMPORTS: [&str; 11] = [
 
 /// The module of `message`, one of `all`, not yet formatted.
 pub(crate) fn module(message: &Message, all: &[Message]) -> Result<String, String> {
-    let structs = structures(message)?;
-    let body = String::from_iter(structs.into_iter().map(|(_, code)| code));
-    Ok(file(message, &(body + &constants(message, all)?)))
-}
-
-/// Returns each struct of `message` with its code.
-pub(crate) fn structures(message: &Message) -> Result<Vec<(Layout<'_>, String)>, String> {
     let structs = layouts(message)?;
     if let Some(name) = structs.iter().find(|s| IMPORTS.contains(&s.name)) {
         return Err(format!("{}: {} is taken", message.name, name.name));
     }
-    let mut codes = Vec::new();
+    let mut body = String::new();
     for layout in &structs {
-        let mut code = String::new();
-        structure(&mut code, message, &structs, layout)?;
-        codes.push(code);
+        structure(&mut body, message, &structs, layout)?;
     }
-    Ok(structs.into_iter().zip(codes).collect())
-}
-
-/// Puts the module's comment and imports before `body`.
-pub(crate) fn file(message: &Message, body: &str) -> String {
+    body += &constants(message, all)?;
     let mut out = format!(
         "//! {}\n//!\n//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.\n\n",
         facts(message)
     );
-    imports(&mut out, body);
-    out + body
+    imports(&mut out, &body);
+    Ok(out + &body)
 }
 
 /// What there is to say about a message.
@@ -140,9 +127,6 @@ fn structure(
     let _ = writeln!(out, "/// {doc}");
     let default = if plain { ", Default" } else { "" };
     let _ = writeln!(out, "#[derive(Clone, PartialEq, Eq, Hash, Debug{default})]");
-    if message.extensible {
-        out.push_str("#[non_exhaustive]\n");
-    }
     let _ = writeln!(out, "pub struct {} {{", layout.name);
     for coder in &coders {
         let _ = writeln!(out, "/// {}", field_facts(coder.field));
@@ -316,7 +300,7 @@ fn write(coders: &[Coder<'_>], flexible: &str) -> String {
 }
 
 /// Returns the implementations that belong to the message as a whole.
-pub(crate) fn constants(message: &Message, all: &[Message]) -> Result<String, String> {
+fn constants(message: &Message, all: &[Message]) -> Result<String, String> {
     let mut out = String::new();
     let flexible = message.flexible.map_or_else(
         || "None".to_owned(),

@@ -76,7 +76,6 @@ fn parse_head(text: &str, fields: Vec<Field>) -> Result<Message, String> {
         versions: Versions { first: 0, last: 0 },
         flexible: None,
         unstable: false,
-        extensible: false,
         fields,
         structs: Vec::new(),
     };
@@ -90,7 +89,6 @@ fn parse_head(text: &str, fields: Vec<Field>) -> Result<Message, String> {
                 message.flexible = Some(Versions::parse(range).ok_or_else(bad)?);
             }
             None if part == "unstable" => message.unstable = true,
-            None if part == "extensible" => message.extensible = true,
             _ => return Err(bad()),
         }
     }
@@ -174,9 +172,6 @@ pub fn print(message: &Message) -> String {
     }
     if message.unstable {
         out.push_str(", unstable");
-    }
-    if message.extensible {
-        out.push_str(", extensible");
     }
     out.push('\n');
     print_fields(&mut out, &message.fields, 1);

@@ -5,7 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::live;
 use crate::message;
 use crate::names::snake;
 use crate::notation;
@@ -14,11 +13,7 @@ use crate::schema::{Kind, Message};
 /// Where the notation lives, and where what is generated from it goes.
 const SCHEMAS: &str = "core/schemas";
 const GENERATED: &str = "core/wire/src/generated";
-const LIVE: &str = "core/wire/src/live";
 const LISTING: &str = "core/wire/tests/wire/listing/mod.rs";
-
-/// The notation of release 0.3.0, which [`GENERATED`] is frozen at.
-const FROZEN: &str = include_str!("../frozen-0.3.0.wire");
 
 /// Reads all notation under the root of a workspace, in order of names.
 pub fn load(root: &Path) -> Result<Vec<Message>, String> {
@@ -94,14 +89,12 @@ pub fn check(root: &Path) -> Result<(), String> {
 /// Files among the generated ones that nothing generates any more.
 fn strangers(root: &Path, files: &BTreeMap<String, String>) -> Result<Vec<String>, String> {
     let mut out = Vec::new();
-    for directory in [GENERATED, LIVE] {
-        let dir = root.join(directory);
-        for entry in fs::read_dir(&dir).map_err(|e| format!("{}: {e}", dir.display()))? {
-            let name = entry.map_err(|e| e.to_string())?.file_name();
-            let path = format!("{directory}/{}", name.to_string_lossy());
-            if !files.contains_key(&path) {
-                out.push(path);
-            }
+    let dir = root.join(GENERATED);
+    for entry in fs::read_dir(&dir).map_err(|e| format!("{}: {e}", dir.display()))? {
+        let name = entry.map_err(|e| e.to_string())?.file_name();
+        let path = format!("{GENERATED}/{}", name.to_string_lossy());
+        if !files.contains_key(&path) {
+            out.push(path);
         }
     }
     Ok(out)
@@ -110,25 +103,13 @@ fn strangers(root: &Path, files: &BTreeMap<String, String>) -> Result<Vec<String
 /// All generated files: path and formatted text.
 fn files(root: &Path) -> Result<BTreeMap<String, String>, String> {
     let messages = load(root)?;
-    let mut frozen = notation::parse(FROZEN)?;
-    frozen.sort_by_key(|message| snake(&message.name));
     let mut files = BTreeMap::new();
-    for message in &frozen {
+    for message in &messages {
         let path = format!("{GENERATED}/{}.rs", snake(&message.name));
-        files.insert(path, message::module(message, &frozen)?);
+        files.insert(path, message::module(message, &messages)?);
     }
-    files.insert(format!("{GENERATED}/mod.rs"), index(&frozen));
-    files.insert(format!("{GENERATED}/apis.rs"), apis(&frozen));
-    let changed = live::changed(&messages, &frozen)?;
-    for message in messages
-        .iter()
-        .filter(|message| changed.contains(&*message.name))
-    {
-        let path = format!("{LIVE}/{}.rs", snake(&message.name));
-        files.insert(path, live::changed_module(message, &messages, &frozen)?);
-    }
-    files.insert(format!("{LIVE}/mod.rs"), live::index(&messages, &changed));
-    files.insert(format!("{LIVE}/apis.rs"), apis(&messages));
+    files.insert(format!("{GENERATED}/mod.rs"), index(&messages));
+    files.insert(format!("{GENERATED}/apis.rs"), apis(&messages));
     files.insert(LISTING.to_owned(), listing(&messages));
     format(files)
 }
@@ -215,7 +196,7 @@ fn apis(messages: &[Message]) -> String {
 fn listing(messages: &[Message]) -> String {
     let mut out = "//! All messages, for tests that go through them.\n//!\n//! Generated from \
                    `core/schemas` by `ci/tools/codegen`; do not edit.\n\n\
-                   use highwater_wire::{Message, live};\n\n\
+                   use highwater_wire::{Message, generated};\n\n\
                    /// Something to be done with every type of message.\n\
                    pub(crate) trait Visit {\n\
                    /// Does it with one type.\n\
@@ -225,7 +206,7 @@ fn listing(messages: &[Message]) -> String {
                    pub(crate) fn for_each_message(visit: &mut impl Visit) {\n"
         .to_owned();
     for message in messages {
-        out += &format!("visit.visit::<live::{}>();\n", message.name);
+        out += &format!("visit.visit::<generated::{}>();\n", message.name);
     }
     out + "}\n"
 }

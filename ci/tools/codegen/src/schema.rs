@@ -241,8 +241,6 @@ pub struct Message {
     pub flexible: Option<Versions>,
     /// Whether the last version may still change.
     pub unstable: bool,
-    /// Whether its Rust structs are `#[non_exhaustive]`, so that a later release can add fields.
-    pub extensible: bool,
     /// Its fields.
     pub fields: Vec<Field>,
     /// The structs that several of its fields share.

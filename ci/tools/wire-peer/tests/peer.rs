@@ -8,7 +8,7 @@ use std::path::Path;
 
 use bytes::{Bytes, BytesMut};
 use highwater_codegen::{rust, sample};
-use highwater_wire::{self as wire, Reader, Writer, live as ours};
+use highwater_wire::{self as wire, Reader, Writer, generated as ours};
 use kafka_protocol::messages as theirs;
 use kafka_protocol::protocol;
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use highwater_batches::Record;
 use highwater_client::{Client, Error, When, Whom};
 use highwater_core::Offset;
-use highwater_core::live::parse_listed_records;
-use highwater_core::wire::live::ListShareRecordsRequest;
-use highwater_core::wire::live::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
-use highwater_core::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
+use highwater_core::api::parse_listed_records;
+use highwater_core::wire::generated::ListShareRecordsRequest;
+use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
+use highwater_core::wire::generated::list_share_records_response::{ListedPartition, ListedRecord};
 
 use super::check_queue;
 use crate::ops::{share, topics};

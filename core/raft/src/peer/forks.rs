@@ -7,8 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use highwater_core::live::MetaEvent;
-use highwater_core::{BrokerId, mutant};
+use highwater_core::{BrokerId, MetaEvent, mutant};
 use openraft::async_runtime::AsyncRuntime as _;
 
 use super::{Envelope, Running};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::live::MetaEvent;
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, ProposalId, QuorumRole, VoterChange, VoterChangeError, mutant};
+use highwater_core::{
+    BrokerId, MetaEvent, ProposalId, QuorumRole, VoterChange, VoterChangeError, mutant,
+};
 
 use super::Running;
 use crate::frame::{self, Correlation};

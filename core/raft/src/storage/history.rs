@@ -3,7 +3,7 @@
 use std::io;
 
 use highwater_core::BrokerId;
-use highwater_core::live::TAGGED_FIELDS_METADATA_VERSION;
+use highwater_core::metadata::TAGGED_FIELDS_METADATA_VERSION;
 use openraft::EntryPayload;
 use openraft::async_runtime::Oneshot as _;
 

@@ -2,8 +2,7 @@
 
 use crate::cluster::{Cluster, Disk, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
-use highwater_raft::Newcomer;
-use highwater_raft::live::Event;
+use highwater_raft::{Event, Newcomer};
 
 #[test]
 fn a_failed_store_stops_the_peer() {

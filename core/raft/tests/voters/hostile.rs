@@ -4,7 +4,7 @@ use crate::cluster::{Cluster, MS, Rng};
 use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::records::crc;
-use highwater_raft::live::Event;
+use highwater_raft::Event;
 
 /// A cluster that has done a little of everything, and frames that it sent.
 fn frames(seed: u64) -> (Cluster, Vec<(BrokerId, BrokerId, Bytes)>) {

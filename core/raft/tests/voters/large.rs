@@ -1,10 +1,10 @@
 //! Commands of some megabytes, and voters that lack many of them.
 
 use crate::cluster::{Cluster, SECOND};
-use highwater_core::live::{Command, Record};
-use highwater_core::wire::live::ConfigRecord;
+use highwater_core::metadata::{Command, Record};
+use highwater_core::wire::generated::ConfigRecord;
 use highwater_core::{BrokerId, ProposalId, QuorumRole};
-use highwater_raft::live::Event;
+use highwater_raft::Event;
 
 /// Bytes in a microsecond: a 25th of 1 Gbit/s, as all that is sent here is a 25th of what it stands for.
 const GIGABIT: Option<u64> = Some(5);

@@ -3,7 +3,7 @@
 use crate::SEED_DIVISOR;
 use crate::cluster::{Cluster, Faults, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
-use highwater_raft::live::Event;
+use highwater_raft::Event;
 
 #[test]
 fn three_voters_boot_elect_and_commit() {
@@ -388,7 +388,7 @@ fn other_voters_than_before_are_an_error() {
         highwater_core::Time::from_micros(0),
         &mut out,
     );
-    let [highwater_raft::live::Effect::Failed(why)] = &out[..] else {
+    let [highwater_raft::Effect::Failed(why)] = &out[..] else {
         panic!("{out:?}");
     };
     assert!(why.contains("restore both settings"), "{why}");

@@ -1,10 +1,9 @@
 //! A voter's process goes back in time with its memory, as in a virtual machine.
 
-use highwater_core::live::{Command, LATEST_METADATA_VERSION, Record};
-use highwater_core::metadata::METADATA_VERSION;
-use highwater_core::wire::live::FeatureLevelRecord;
+use highwater_core::metadata::{Command, LATEST_METADATA_VERSION, METADATA_VERSION, Record};
+use highwater_core::wire::generated::FeatureLevelRecord;
 use highwater_core::{BrokerId, ProposalId};
-use highwater_raft::live::Event;
+use highwater_raft::Event;
 
 use crate::cluster::{Cluster, MS, SECOND};
 

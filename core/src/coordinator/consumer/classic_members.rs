@@ -13,8 +13,8 @@ use crate::coordinator::{Effects, Groups, Join};
 use crate::error::{ErrorCode, Reject};
 use crate::protocol::{Asked, Response};
 use crate::wire::Str;
-use crate::wire::live::leave_group_response::MemberResponse;
-use crate::wire::live::{
+use crate::wire::generated::leave_group_response::MemberResponse;
+use crate::wire::generated::{
     HeartbeatRequest, HeartbeatResponse, JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse,
     SyncGroupRequest, SyncGroupResponse,
 };

@@ -11,7 +11,7 @@ use super::group::{Checked, ConsumerGroup, Stored, Subscription};
 use super::records::Change;
 use crate::coordinator::modern::{GroupChange, Members};
 use crate::coordinator::{Effects, Groups, modern};
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
@@ -66,7 +66,7 @@ impl GroupChange for Change {
         }
         let (state, epoch) = (group.state(), group.epoch());
         if group.stored.epoch.is_some() && group.logged.replace((state, epoch)) != group.logged {
-            fx.notes.push(Note::ConsumerGroupStateChanged {
+            fx.notes.push(Notice::ConsumerGroupStateChanged {
                 group: group.name.clone(),
                 state,
                 epoch,

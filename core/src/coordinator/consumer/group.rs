@@ -15,7 +15,7 @@ use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
 use crate::mutant;
 use crate::mutant::Mutant;
-use crate::note::GroupState;
+use crate::notice::GroupState;
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
 
@@ -27,7 +27,6 @@ pub(super) type Held = BTreeMap<(Uuid, i32), i32>;
 
 /// What a member has told the coordinator about itself.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct Subscription {
     /// `group.instance.id` of a static member.
     pub instance: Option<Str>,
@@ -51,7 +50,6 @@ pub struct Subscription {
 
 /// What only a member with the classic protocol has.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct ClassicClient {
     /// The `session.timeout.ms` of its JoinGroup.
     pub session_timeout_ms: i32,
@@ -73,7 +71,6 @@ pub enum MemberState {
 
 /// The partitions that a member owns.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct Assignment {
     /// The member epoch.
     pub epoch: i32,

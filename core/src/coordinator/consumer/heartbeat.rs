@@ -13,7 +13,7 @@ use crate::error::{ErrorCode, Reject};
 use crate::mutant;
 use crate::protocol::{Asked, Response, by_topic};
 use crate::wire::Str;
-use crate::wire::live::{
+use crate::wire::generated::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
     consumer_group_heartbeat_response as wire,
 };

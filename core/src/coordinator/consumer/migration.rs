@@ -17,10 +17,10 @@ use crate::coordinator::records::{Entry, bytes, open};
 use crate::coordinator::{Effects, Groups, Join, Member};
 use crate::error::{ErrorCode, Reject};
 use crate::image::Image;
-use crate::note::{GroupState, Phase};
+use crate::notice::{GroupState, Phase};
 use crate::protocol::by_topic;
-use crate::wire::live::consumer_protocol_assignment::TopicPartition;
-use crate::wire::live::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
+use crate::wire::generated::consumer_protocol_assignment::TopicPartition;
+use crate::wire::generated::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use crate::wire::{Message, Str};
 
 /// The `protocol_type` of consumers.

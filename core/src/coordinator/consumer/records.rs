@@ -12,12 +12,12 @@ use crate::protocol::by_topic;
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
-use crate::wire::live::consumer_group_current_member_assignment_value::TopicPartitions;
-use crate::wire::live::consumer_group_member_metadata_value::{
+use crate::wire::generated::consumer_group_current_member_assignment_value::TopicPartitions;
+use crate::wire::generated::consumer_group_member_metadata_value::{
     ClassicMemberMetadata, ClassicProtocol,
 };
-use crate::wire::live::consumer_group_target_assignment_member_value::TopicPartition;
-use crate::wire::live::{
+use crate::wire::generated::consumer_group_target_assignment_member_value::TopicPartition;
+use crate::wire::generated::{
     ConsumerGroupCurrentMemberAssignmentValue, ConsumerGroupMemberMetadataKey,
     ConsumerGroupMemberMetadataValue, ConsumerGroupMetadataKey, ConsumerGroupMetadataValue,
     ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMemberValue,

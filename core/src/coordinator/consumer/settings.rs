@@ -83,7 +83,6 @@ impl ConsumerGroupSettings {
 pub(crate) struct Context<'a> {
     pub(crate) config: &'a Config,
     pub(crate) image: &'a Image,
-    pub(crate) may_batch_changes: bool,
 }
 
 impl<'a> Context<'a> {
@@ -91,7 +90,6 @@ impl<'a> Context<'a> {
         Self {
             config: turn.config,
             image: turn.image,
-            may_batch_changes: turn.options.batches_group_changes,
         }
     }
 
@@ -118,7 +116,7 @@ impl<'a> Context<'a> {
 
     /// Returns true if the group waits for the end of a [series](super::batching) of changes, which offsets the short default interval.
     pub(super) fn batches_changes(self, group: &Str) -> bool {
-        self.may_batch_changes && !self.has_fixed_heartbeat_interval(group)
+        !self.has_fixed_heartbeat_interval(group)
     }
 
     fn group_config(self, group: &Str, key: &str) -> u32 {

@@ -10,12 +10,12 @@ use crate::coordinator::records::Entry;
 use crate::coordinator::{Classic, Effects, Groups, Machine};
 use crate::ids::{BrokerId, ConnId, LogId, ReqId};
 use crate::image::{Image, PartitionImage, Topic};
-use crate::note::GroupState;
+use crate::notice::GroupState;
 use crate::protocol::{Asked, Client, Response};
 use crate::records::build::{NewRecord, Producer, batch};
 use crate::time::Wall;
-use crate::wire::live::ConsumerGroupHeartbeatRequest;
-use crate::wire::live::consumer_group_heartbeat_request::TopicPartitions;
+use crate::wire::generated::ConsumerGroupHeartbeatRequest;
+use crate::wire::generated::consumer_group_heartbeat_request::TopicPartitions;
 use crate::wire::{Str, Uuid};
 
 const GROUP: Str = Str::from_static("g");
@@ -84,7 +84,6 @@ impl Logged {
         };
         let heartbeat = Heartbeat {
             context: Context {
-                may_batch_changes: false,
                 config: &Config::new(BrokerId(1), "host", 1),
                 image: &image(),
             },

@@ -15,8 +15,8 @@ use crate::protocol::{Asked, Response};
 use crate::share::GroupConfig;
 use crate::time::TimerId;
 use crate::wire::Str;
-use crate::wire::live::share_group_heartbeat_response::{Assignment, TopicPartitions};
-use crate::wire::live::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+use crate::wire::generated::share_group_heartbeat_response::{Assignment, TopicPartitions};
+use crate::wire::generated::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
 impl Groups {
     /// Handles a heartbeat whose fields have been validated.

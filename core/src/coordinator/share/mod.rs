@@ -27,7 +27,6 @@ pub use state::StoredPartition;
 
 /// A share group.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct ShareGroup {
     /// Rises when an assignment may have changed.
     pub epoch: i32,
@@ -43,7 +42,6 @@ pub struct ShareGroup {
 
 /// A member of a share group.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the fields are those of ShareGroupDescribe")]
 pub struct ShareMember {
     pub rack: Option<Str>,

@@ -7,7 +7,7 @@ use crate::coordinator::records::{bytes, decode_optional, open};
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
-use crate::wire::live::{
+use crate::wire::generated::{
     ShareBlockKey, ShareBlockValue, ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue,
     ShareGroupMetadataKey, ShareGroupMetadataValue, SharePartitionKey, SharePartitionValue,
 };

@@ -16,11 +16,10 @@ use crate::ids::Offset;
 use crate::image::Image;
 use crate::mutant;
 use crate::share::{decode_progress, encode_progress, list_unfinished};
-use crate::wire::generated::ShareProgress;
-use crate::wire::live::SharePartitionValue;
-use crate::wire::live::list_share_records_response::ListedPartition;
-use crate::wire::live::share_state_request::ShareStateWrite;
-use crate::wire::live::share_state_response::{ShareBlockRead, ShareStateResult};
+use crate::wire::generated::list_share_records_response::ListedPartition;
+use crate::wire::generated::share_state_request::ShareStateWrite;
+use crate::wire::generated::share_state_response::{ShareBlockRead, ShareStateResult};
+use crate::wire::generated::{SharePartitionValue, ShareProgress};
 use crate::wire::{Str, Uuid};
 
 /// The stored delivery state of one share group in one partition.

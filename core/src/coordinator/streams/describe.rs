@@ -8,8 +8,8 @@ use super::layout::Layout;
 use super::topology::Topology;
 use crate::image::Image;
 use crate::wire::Str;
-use crate::wire::live::streams_group_describe_response as wire;
-use crate::wire::live::streams_group_topology_value::TopicInfo;
+use crate::wire::generated::streams_group_describe_response as wire;
+use crate::wire::generated::streams_group_topology_value::TopicInfo;
 
 impl StreamsGroup {
     pub(crate) fn describe(&self, image: &Image) -> wire::DescribedGroup {

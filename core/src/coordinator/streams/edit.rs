@@ -11,7 +11,7 @@ use super::group::{Assignment, Basis, Epoch, Member, Stored, StreamsGroup};
 use super::records::Change;
 use crate::coordinator::modern::{GroupChange, Members, STATIC_LEAVE_EPOCH};
 use crate::coordinator::{Effects, Groups, modern};
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
@@ -69,7 +69,7 @@ impl GroupChange for Change {
         let (state, epoch) = (group.state(), group.epoch());
         let logged = group.transient.logged.replace((state, epoch));
         if group.stored.epoch.is_some() && logged != Some((state, epoch)) {
-            fx.notes.push(Note::StreamsGroupStateChanged {
+            fx.notes.push(Notice::StreamsGroupStateChanged {
                 group: group.name.clone(),
                 state,
                 epoch,

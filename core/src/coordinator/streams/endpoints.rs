@@ -8,7 +8,7 @@ use super::layout::Layout;
 use super::topology::{Topology, inputs};
 use crate::coordinator::Effects;
 use crate::wire::Str;
-use crate::wire::live::streams_group_heartbeat_response::{
+use crate::wire::generated::streams_group_heartbeat_response::{
     Endpoint, EndpointToPartitions, TopicPartition,
 };
 

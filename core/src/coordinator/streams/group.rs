@@ -13,7 +13,7 @@ use crate::coordinator::{Committer, MemberState};
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
 use crate::mutant::Mutant;
-use crate::note::GroupState;
+use crate::notice::GroupState;
 use crate::time::Wall;
 use crate::wire::Str;
 

@@ -20,9 +20,9 @@ use crate::mutant;
 use crate::protocol::{Asked, Response};
 use crate::time::Wall;
 use crate::wire::Str;
-use crate::wire::live::create_topics_request::CreatableTopic;
-use crate::wire::live::streams_group_heartbeat_request::{TaskIds, TaskOffset};
-use crate::wire::live::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
+use crate::wire::generated::create_topics_request::CreatableTopic;
+use crate::wire::generated::streams_group_heartbeat_request::{TaskIds, TaskOffset};
+use crate::wire::generated::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 
 /// A heartbeat whose fields have been validated.
 pub(crate) struct StreamsHeartbeat<'a> {

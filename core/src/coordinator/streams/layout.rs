@@ -9,8 +9,10 @@ use core::fmt::Display;
 use super::topology::{Topology, inputs, width};
 use crate::image::Image;
 use crate::wire::Str;
-use crate::wire::live::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use crate::wire::live::streams_group_topology_value::{CopartitionGroup, Subtopology, TopicInfo};
+use crate::wire::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use crate::wire::generated::streams_group_topology_value::{
+    CopartitionGroup, Subtopology, TopicInfo,
+};
 
 /// The partitions that a topology may read. This bounds its tasks, and so the assignor's time on the main thread.
 const MAX_INPUT_PARTITIONS: i64 = 65_536;

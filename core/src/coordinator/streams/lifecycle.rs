@@ -13,7 +13,7 @@ use crate::coordinator::records::Entry;
 use crate::coordinator::{Classic, Context, Effects, Groups, Join};
 use crate::error::{ErrorCode, Reject};
 use crate::mutant;
-use crate::note::Phase;
+use crate::notice::Phase;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
 use crate::wire::Str;

@@ -14,11 +14,11 @@ use crate::coordinator::records::{bytes, open};
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
-use crate::wire::live::streams_group_current_member_assignment_value::TaskIds as HeldIds;
-use crate::wire::live::streams_group_member_metadata_value::{Endpoint, KeyValue};
-use crate::wire::live::streams_group_metadata_value::LastAssignmentConfig;
-use crate::wire::live::streams_group_target_assignment_member_value::TaskIds as TargetIds;
-use crate::wire::live::{
+use crate::wire::generated::streams_group_current_member_assignment_value::TaskIds as HeldIds;
+use crate::wire::generated::streams_group_member_metadata_value::{Endpoint, KeyValue};
+use crate::wire::generated::streams_group_metadata_value::LastAssignmentConfig;
+use crate::wire::generated::streams_group_target_assignment_member_value::TaskIds as TargetIds;
+use crate::wire::generated::{
     StreamsGroupCurrentMemberAssignmentValue, StreamsGroupMemberMetadataKey,
     StreamsGroupMemberMetadataValue, StreamsGroupMetadataKey, StreamsGroupMetadataValue,
     StreamsGroupTargetAssignmentMemberValue, StreamsGroupTargetAssignmentMetadataValue,

@@ -13,9 +13,9 @@ use super::topology::Topology;
 use crate::coordinator::{Effects, MemberState};
 use crate::error::Reject;
 use crate::protocol::Response;
-use crate::wire::live::StreamsGroupHeartbeatResponse;
-use crate::wire::live::create_topics_request::CreatableTopic;
-use crate::wire::live::streams_group_heartbeat_response::{Status, TaskIds};
+use crate::wire::generated::StreamsGroupHeartbeatResponse;
+use crate::wire::generated::create_topics_request::CreatableTopic;
+use crate::wire::generated::streams_group_heartbeat_response::{Status, TaskIds};
 
 // Kafka's status codes.
 const STALE_TOPOLOGY: i8 = 0;

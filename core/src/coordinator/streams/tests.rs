@@ -10,7 +10,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::image::{Image, PartitionImage, Topic};
-use crate::wire::live::streams_group_heartbeat_request::{Subtopology, TopicInfo};
+use crate::wire::generated::streams_group_heartbeat_request::{Subtopology, TopicInfo};
 use crate::wire::{Str, Uuid};
 
 /// Returns metadata with these topics and partition counts.

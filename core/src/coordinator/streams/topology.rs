@@ -9,10 +9,12 @@ use crate::error::{ErrorCode, Reject};
 use crate::image::{illegal_name, is_reserved};
 use crate::names::is_internal;
 use crate::wire::Str;
-use crate::wire::live::streams_group_topology_value::{
+use crate::wire::generated::streams_group_topology_value::{
     CopartitionGroup, Subtopology, TopicConfig, TopicInfo,
 };
-use crate::wire::live::{StreamsGroupTopologyValue, streams_group_heartbeat_request as request};
+use crate::wire::generated::{
+    StreamsGroupTopologyValue, streams_group_heartbeat_request as request,
+};
 
 /// The subtopologies, topics, topic configs and entries of co-partition groups that a topology may list, together.
 const MAX_ENTRIES: usize = 65_536;

@@ -22,8 +22,10 @@ use crate::replica::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::{Call, Marking, Turn, Until};
 use crate::wire::Str;
-use crate::wire::live::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
-use crate::wire::live::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use crate::wire::generated::write_txn_markers_request::{
+    WritableTxnMarker, WritableTxnMarkerTopic,
+};
+use crate::wire::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 /// The first version of WriteTxnMarkers that says whether a marker has a bumped epoch.
 const VERSION: i16 = 2;

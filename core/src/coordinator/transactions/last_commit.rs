@@ -7,8 +7,8 @@ use core::hash::{Hash, Hasher};
 
 use super::TopicPartition;
 use super::transaction::{Phase, Transaction};
-use crate::wire::live::WriteTxnMarkersResponse;
-use crate::wire::live::transaction_log_value::CommitMarker;
+use crate::wire::generated::WriteTxnMarkersResponse;
+use crate::wire::generated::transaction_log_value::CommitMarker;
 
 /// The markers of one commit whose positions are kept. Each adds 33 bytes to its `CompleteCommit` record.
 const MAX_MARKERS: usize = 100;

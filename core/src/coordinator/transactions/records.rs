@@ -8,8 +8,8 @@ use crate::coordinator::records::{bytes, open};
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
-use crate::wire::live::transaction_log_value::PartitionsSchema;
-use crate::wire::live::{TransactionLogKey, TransactionLogValue};
+use crate::wire::generated::transaction_log_value::PartitionsSchema;
+use crate::wire::generated::{TransactionLogKey, TransactionLogValue};
 use crate::wire::{Message, Str};
 
 /// Version of the key.

@@ -10,19 +10,19 @@ use crate::protocol::{Decided, Origin};
 use crate::security::Operation;
 use crate::security::Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs};
 use crate::security::Resource::{Cluster, Group, Topic};
-use crate::wire::live::alter_configs_response::AlterConfigsResourceResponse as ReplacedConfigs;
-use crate::wire::live::alter_replica_log_dirs_response::{
+use crate::wire::generated::alter_configs_response::AlterConfigsResourceResponse as ReplacedConfigs;
+use crate::wire::generated::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
 };
-use crate::wire::live::create_partitions_response::CreatePartitionsTopicResult;
-use crate::wire::live::create_topics_request::CreatableTopic;
-use crate::wire::live::create_topics_response::CreatableTopicResult;
-use crate::wire::live::delete_topics_response::DeletableTopicResult;
-use crate::wire::live::describe_configs_response::DescribeConfigsResult;
-use crate::wire::live::describe_user_scram_credentials_response::DescribeUserScramCredentialsResult;
-use crate::wire::live::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
-use crate::wire::live::incremental_alter_configs_response::AlterConfigsResourceResponse;
-use crate::wire::live::{
+use crate::wire::generated::create_partitions_response::CreatePartitionsTopicResult;
+use crate::wire::generated::create_topics_request::CreatableTopic;
+use crate::wire::generated::create_topics_response::CreatableTopicResult;
+use crate::wire::generated::delete_topics_response::DeletableTopicResult;
+use crate::wire::generated::describe_configs_response::DescribeConfigsResult;
+use crate::wire::generated::describe_user_scram_credentials_response::DescribeUserScramCredentialsResult;
+use crate::wire::generated::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
+use crate::wire::generated::incremental_alter_configs_response::AlterConfigsResourceResponse;
+use crate::wire::generated::{
     AlterConfigsRequest, AlterConfigsResponse, AlterPartitionReassignmentsRequest,
     AlterPartitionReassignmentsResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
     CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse,

@@ -9,21 +9,21 @@ use crate::protocol::{Produce, ProduceTopic, Response};
 use crate::security::Operation::{ClusterAction, Create, Delete, Describe, Read, Write};
 use crate::security::Resource::{Topic, TransactionalId};
 use crate::wire::Uuid;
-use crate::wire::live::delete_records_response::{
+use crate::wire::generated::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
 };
-use crate::wire::live::describe_producers_response::{PartitionResponse, TopicResponse};
-use crate::wire::live::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic;
-use crate::wire::live::list_offsets_response::{
+use crate::wire::generated::describe_producers_response::{PartitionResponse, TopicResponse};
+use crate::wire::generated::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic;
+use crate::wire::generated::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
-use crate::wire::live::metadata_request::MetadataRequestTopic;
-use crate::wire::live::metadata_response::MetadataResponseTopic;
-use crate::wire::live::offset_for_leader_epoch_response::{
+use crate::wire::generated::metadata_request::MetadataRequestTopic;
+use crate::wire::generated::metadata_response::MetadataResponseTopic;
+use crate::wire::generated::offset_for_leader_epoch_response::{
     EpochEndOffset, OffsetForLeaderTopicResult,
 };
-use crate::wire::live::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use crate::wire::live::{
+use crate::wire::generated::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use crate::wire::generated::{
     DeleteRecordsRequest, DeleteRecordsResponse, DescribeProducersRequest,
     DescribeProducersResponse, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
     FetchRequest, ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse,

@@ -8,17 +8,17 @@ use crate::handlers::offsets::refused_topic;
 use crate::security::Operation::{ClusterAction, Delete, Describe, Read};
 use crate::security::Resource::{Group, Topic, TransactionalId};
 use crate::wire::Str;
-use crate::wire::live::delete_groups_response::DeletableGroupResult;
-use crate::wire::live::describe_groups_response::DescribedGroup;
-use crate::wire::live::find_coordinator_response::Coordinator;
-use crate::wire::live::offset_delete_response::{
+use crate::wire::generated::delete_groups_response::DeletableGroupResult;
+use crate::wire::generated::describe_groups_response::DescribedGroup;
+use crate::wire::generated::find_coordinator_response::Coordinator;
+use crate::wire::generated::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
-use crate::wire::live::offset_fetch_response::{
+use crate::wire::generated::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse, DeleteGroupsRequest, DeleteGroupsResponse,
     DescribeGroupsRequest, DescribeGroupsResponse, FindCoordinatorRequest, FindCoordinatorResponse,

@@ -27,7 +27,7 @@ use crate::error::ErrorCode;
 use crate::ids::ConnId;
 use crate::image::Image;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::protocol::{Asked, Body, Control, Decided, Origin, Refuse, Reply, Response};
 use crate::security::{Access, CLUSTER_NAME, Denial, Operation, Resource};
 use crate::turn::Turn;
@@ -194,7 +194,7 @@ pub(crate) fn admit(turn: &mut Turn<'_>, image: &Image, asked: &Asked, body: &mu
     }
     let (verdict, denial) = decide(turn, image, asked, body);
     if let Some(denial) = denial {
-        turn.note(Note::AccessDenied {
+        turn.notice(Notice::AccessDenied {
             api: body.key(),
             denial,
         });

@@ -8,7 +8,9 @@ use crate::protocol::{Body, Control, Decided, Response};
 use crate::security::Operation::{
     Alter, AlterConfigs, ClusterAction, Describe, DescribeConfigs, Read,
 };
-use crate::wire::live::{HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest};
+use crate::wire::generated::{
+    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
+};
 
 macro_rules! rules {
     (broker { $($name:ident: $rule:expr;)+ } controller { $($control:ident: $control_rule:expr;)+ }) => {

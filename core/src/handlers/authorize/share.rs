@@ -6,16 +6,16 @@ use super::{Guard, Verdict, refused};
 use crate::protocol::Refuse;
 use crate::security::Operation::{Delete, Describe, Read};
 use crate::security::Resource::{Group, Topic};
-use crate::wire::live::alter_share_group_offsets_response::{
+use crate::wire::generated::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
-use crate::wire::live::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
-use crate::wire::live::describe_share_group_offsets_response::{
+use crate::wire::generated::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
+use crate::wire::generated::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponsePartition,
     DescribeShareGroupOffsetsResponseTopic,
 };
-use crate::wire::live::share_group_describe_response::DescribedGroup;
-use crate::wire::live::{
+use crate::wire::generated::share_group_describe_response::DescribedGroup;
+use crate::wire::generated::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
     DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest,
     DescribeShareGroupOffsetsResponse, ListShareRecordsRequest, ListShareRecordsResponse,

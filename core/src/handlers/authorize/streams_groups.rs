@@ -4,8 +4,8 @@ use super::{Guard, Verdict, refused};
 use crate::protocol::subtopology_topics;
 use crate::security::Operation::{Describe, Read};
 use crate::security::Resource::{Group, Topic};
-use crate::wire::live::streams_group_describe_response::DescribedGroup;
-use crate::wire::live::{
+use crate::wire::generated::streams_group_describe_response::DescribedGroup;
+use crate::wire::generated::{
     StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
     StreamsGroupHeartbeatResponse,
 };

@@ -9,11 +9,11 @@ use crate::handlers::txn_offsets::refused_topics;
 use crate::security::Operation::{Alter, ClusterAction, Describe, IdempotentWrite, Read, Write};
 use crate::security::Resource::{Cluster, Group, Topic, TransactionalId};
 use crate::wire::Str;
-use crate::wire::live::describe_transactions_response::TransactionState;
-use crate::wire::live::write_txn_markers_response::{
+use crate::wire::generated::describe_transactions_response::TransactionState;
+use crate::wire::generated::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
-use crate::wire::live::{
+use crate::wire::generated::{
     AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest,
     AddPartitionsToTxnResponse, DescribeTransactionsRequest, DescribeTransactionsResponse,
     EndTxnRequest, EndTxnResponse, InitProducerIdRequest, InitProducerIdResponse,

@@ -16,9 +16,9 @@ use crate::image::Image;
 use crate::protocol::FetchReply;
 use crate::replica::{ReplicaTable, Replicas};
 use crate::turn::{CachedPartition, Coverage, RemoteReads, SessionView, Turn, Watch};
-use crate::wire::live::fetch_request::FetchPartition;
-use crate::wire::live::fetch_response::{FetchableTopicResponse, LeaderIdAndEpoch};
-use crate::wire::live::{FetchRequest, FetchResponse};
+use crate::wire::generated::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_response::{FetchableTopicResponse, LeaderIdAndEpoch};
+use crate::wire::generated::{FetchRequest, FetchResponse};
 use crate::wire::{Str, Uuid};
 
 /// The first version that tells who leads instead (KIP-951).

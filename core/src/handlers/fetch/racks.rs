@@ -6,7 +6,7 @@ use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset};
 use crate::image::Image;
 use crate::replica::{Partition, Replicas, divergence};
-use crate::wire::live::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_request::FetchPartition;
 
 /// A consumer that has named its rack.
 #[derive(Clone, Copy)]

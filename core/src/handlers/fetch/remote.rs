@@ -12,15 +12,15 @@ use super::{Reader, Ready, wake};
 use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::log::Log;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::protocol::passed_over;
 use crate::records::Header;
 use crate::replica::{Partition, ReplicaTable, Replicas};
 use crate::time::TimerId;
 use crate::turn::{Chunk, FetchPosition, Owner, Read, RemoteReads, Turn, Wanted};
 use crate::wire::Records;
-use crate::wire::live::fetch_request::FetchPartition;
-use crate::wire::live::fetch_response::PartitionData;
+use crate::wire::generated::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_response::PartitionData;
 
 /// The positions that may have a read or a result. A further one is read for a later fetch.
 const MAX_POSITIONS: usize = 4096;
@@ -158,7 +158,7 @@ impl RemoteNeeds {
         };
         let taken = Vec::from_iter(self.served.iter().map(take));
         for (&((log, _), next, bytes), chunk) in self.served.iter().zip(taken) {
-            turn.note(Note::RemoteFetched { log, bytes });
+            turn.notice(Notice::RemoteFetched { log, bytes });
             let Some(mut rest) = chunk else {
                 continue;
             };

@@ -7,8 +7,8 @@ use crate::ids::{BrokerId, LogId};
 use crate::replica::{LeaderThrottle, ReplicaTable};
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::live::FetchRequest;
-use crate::wire::live::fetch_request::FetchPartition;
+use crate::wire::generated::FetchRequest;
+use crate::wire::generated::fetch_request::FetchPartition;
 
 /// The logs in a fetch whose records count against the throttle.
 #[derive(Default)]

@@ -11,7 +11,7 @@ use crate::mutant;
 use crate::records::{Batch, RecordInfo, record_infos};
 use crate::replica::{Partition, ReplicaTable};
 use crate::turn::{Chunk, Owner, Parked, Read, Search, Searching, Turn};
-use crate::wire::live::ListOffsetsResponse;
+use crate::wire::generated::ListOffsetsResponse;
 
 /// Starts the searches of a request. Returns false if it has been answered, because none has anything to read.
 pub(super) fn start(

@@ -7,7 +7,7 @@ use super::ResourceType;
 use super::topics::TOPIC_CONFIGS;
 use crate::config::{Config, FlushPolicy};
 use crate::image::Image;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::wire::Str;
 
 /// Returns what holds although a topic sets this config, or `None` if the config has its effect.
@@ -34,7 +34,7 @@ impl Image {
         kind: ResourceType,
         resource: &Str,
         key: &Str,
-    ) -> Option<Note> {
+    ) -> Option<Notice> {
         let (set, consequence) = match kind {
             ResourceType::Topic => (
                 &self.topics.get(resource)?.configs,
@@ -71,7 +71,7 @@ impl Image {
         // Tools that copy a topic set every config, mostly to its default.
         let is_default =
             defaults.any(|config| config.name == &**key && config.default == value.trim());
-        (!is_default).then(|| Note::ConfigIgnored {
+        (!is_default).then(|| Notice::ConfigIgnored {
             resource: resource.clone(),
             key: key.clone(),
             value: value.clone(),
@@ -80,7 +80,7 @@ impl Image {
     }
 
     /// Returns the warnings for all stored configs.
-    pub(crate) fn ignored_configs(&self, broker: &Config) -> Vec<Note> {
+    pub(crate) fn ignored_configs(&self, broker: &Config) -> Vec<Notice> {
         let topics = self
             .topics
             .iter()
@@ -130,7 +130,7 @@ mod tests {
         Settings::of(
             &topic,
             &Image::default(),
-            &crate::config::NodeConfig::new(Config::new(BrokerId(1), "host", 1)),
+            &Config::new(BrokerId(1), "host", 1),
         )
     }
 

@@ -60,7 +60,7 @@ pub(super) const MIRROR_CONFIGS: &[TopicConfig] = &[
     ),
 ];
 
-/// Returns true if a topic can have this config with this value. Unstable.
+/// Returns true if a topic can have this config with this value.
 pub fn is_valid_topic_config(name: &str, value: &str) -> bool {
     check_config(ResourceType::Topic, name, value, FlushPolicy::Sync).is_ok()
 }

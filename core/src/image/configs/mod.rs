@@ -15,7 +15,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::state::Image;
-use crate::config::{FlushPolicy, NodeConfig, Setting, ValueType};
+use crate::config::{Config, FlushPolicy, Setting, ValueType};
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::mutant;
@@ -157,7 +157,7 @@ impl Image {
     /// Every config of a topic on this broker.
     pub(crate) fn topic_configs(
         &self,
-        broker: &NodeConfig,
+        broker: &Config,
         topic: &BTreeMap<Str, Str>,
     ) -> Vec<Described> {
         let of_mirror = MIRROR_CONFIGS
@@ -170,7 +170,7 @@ impl Image {
 
     fn topic_config(
         &self,
-        broker: &NodeConfig,
+        broker: &Config,
         topic: &BTreeMap<Str, Str>,
         config: &TopicConfig,
     ) -> Described {
@@ -210,7 +210,7 @@ impl Image {
 
     fn broker_value(
         &self,
-        broker: &NodeConfig,
+        broker: &Config,
         setting: &Setting,
         source: ConfigSource,
     ) -> Option<Value> {
@@ -239,7 +239,7 @@ impl Image {
     }
 
     /// Every setting of this broker.
-    pub(crate) fn broker_configs(&self, broker: &NodeConfig) -> Vec<Described> {
+    pub(crate) fn broker_configs(&self, broker: &Config) -> Vec<Described> {
         let sources = [
             ConfigSource::Broker,
             ConfigSource::AllBrokers,
@@ -279,7 +279,7 @@ impl Image {
     }
 
     /// Returns the values of the broker's key that a group config defaults to, in the order of their precedence.
-    fn broker_synonyms(&self, broker: &NodeConfig, kind: ResourceType, name: &str) -> Vec<Value> {
+    fn broker_synonyms(&self, broker: &Config, kind: ResourceType, name: &str) -> Vec<Value> {
         let key = match name {
             "streams.assignor.name" => "group.streams.assignors".into(),
             _ => format!("group.{name}"),
@@ -299,7 +299,7 @@ impl Image {
     /// The configs of a group or of client metrics; what was set for all brokers, of which nothing holds otherwise.
     pub(crate) fn own_configs(
         &self,
-        broker: &NodeConfig,
+        broker: &Config,
         kind: ResourceType,
         name: &str,
     ) -> Vec<Described> {

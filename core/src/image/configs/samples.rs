@@ -7,8 +7,7 @@ use super::topics::TOPIC_CONFIGS;
 use super::values::Kind;
 use super::{ResourceType, brokers, others};
 
-/// Returns each dynamic config of topics, brokers and groups, with sample values. A config of free text has none. Unstable.
-#[doc(hidden)]
+/// Returns each dynamic config of topics, brokers and groups, with sample values. A config of free text has none.
 pub fn dynamic_configs() -> Vec<(ResourceType, &'static str, Vec<String>)> {
     let mut all = Vec::new();
     let mut add = |resource, name, kind| all.push((resource, name, samples(kind)));

@@ -13,8 +13,7 @@ use crate::replica::Partition;
 use crate::turn::Turn;
 
 impl Partition {
-    /// Returns true for a leader that has yet to write the lost marker of an uploaded transaction. Unstable.
-    #[doc(hidden)]
+    /// Returns true for a leader that has yet to write the lost marker of an uploaded transaction.
     pub fn has_markers_to_restore(&self, image: &Image) -> bool {
         self.leading()
             .is_some_and(|(_, log)| log.transactions.outcomes().unmarked().next().is_some())

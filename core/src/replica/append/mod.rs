@@ -63,7 +63,9 @@ impl<'a> Appender<'a> {
     ) {
         let partition = &mut *self.partition;
         partition.finish_epoch_check();
-        partition.update_checkpoints(|state| state.on_append(batch.len(), &placement));
+        partition
+            .checkpoints_mut()
+            .on_append(batch.len(), &placement);
         // Retention stops at the first open transaction, so a full disk may stay full until that ends.
         let urgent = batch.header().is_control() || partition.topic == TRANSACTIONS_TOPIC;
         mutant!(NoRoomForMarkers => urgent = false);

@@ -31,8 +31,8 @@ use crate::mutant;
 use crate::protocol::{Body, Request};
 use crate::time::TimerId;
 use crate::turn::{Call, Turn};
-use crate::wire::live::FetchRequest;
-use crate::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use crate::wire::generated::FetchRequest;
+use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 
 /// The version of a follower's Fetch. It has topic ids, the follower's broker epoch (KIP-903) and its high watermark (KIP-1166).
 const FETCH_VERSION: i16 = 18;

@@ -11,7 +11,7 @@ use crate::error::{ErrorCode, Fault};
 use crate::ids::{Epoch, Offset};
 use crate::log::Log;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::probe;
 use crate::protocol::FetchedPartition;
 use crate::records::Batch;
@@ -189,7 +189,7 @@ fn restart_mixed_copy(
         return false;
     }
     partition.copied_in_epoch = Some(follower.epoch);
-    turn.note(Note::CopyRestarted {
+    turn.notice(Notice::CopyRestarted {
         folder: partition.folder(),
         end,
     });

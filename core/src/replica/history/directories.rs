@@ -9,7 +9,7 @@ use crate::finding::Cause;
 use crate::ids::LogId;
 use crate::image::Image;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::replica::State;
 use crate::replica::partition::Partition;
 use crate::turn::Turn;
@@ -47,7 +47,7 @@ pub(in crate::replica) fn remove_directory(
     topic_id: Uuid,
     kept_for: Option<Cause>,
 ) {
-    match kept_for.filter(|_| turn.can_quarantine()) {
+    match kept_for {
         Some(cause) => {
             report_quarantine(turn, cause, &folder);
             turn.push(Effect::Quarantine { log, folder });
@@ -74,7 +74,7 @@ pub(in crate::replica) fn may_delete_past_replica(
                 && placed.isr.len() == placed.replicas.len()
         });
     is_complete
-        && !(is_interrupted && turn.can_quarantine())
+        && !is_interrupted
         && (turn.image.remote_log(topic_id, number)).is_none_or(|log| log.segments().is_empty())
 }
 
@@ -102,22 +102,12 @@ pub(in crate::replica) fn open_replica(
         return turn.push(Effect::Segment(log, SegmentOp::Open { folder, topic_id }));
     };
     report_quarantine(turn, Cause::AddedAgain, &folder);
-    turn.push(match turn.can_quarantine() {
-        true => Effect::OpenAdded {
-            log,
-            folder,
-            topic_id,
-            epoch: moving.leader_epoch,
-            overruled: is_interrupted,
-        },
-        false => Effect::Segment(
-            log,
-            SegmentOp::Refill {
-                folder,
-                topic_id,
-                overruled: false,
-            },
-        ),
+    turn.push(Effect::OpenAdded {
+        log,
+        folder,
+        topic_id,
+        epoch: moving.leader_epoch,
+        overruled: is_interrupted,
     });
 }
 
@@ -170,7 +160,7 @@ impl Partition {
         }
         self.provenance.overruled_by = None;
         let (log, folder, topic_id) = (self.id, self.folder(), self.topic_id);
-        turn.note(Note::LogRefilled {
+        turn.notice(Notice::LogRefilled {
             log,
             folder: folder.clone(),
         });

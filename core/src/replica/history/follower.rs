@@ -73,8 +73,7 @@ impl Partition {
             && part.error_code == ErrorCode::None.code()
             && self.uploaded_end(turn) < start
             && self.unclean_epoch(turn) == 0;
-        // A driver of release 0.3.0 need not pass a checkpoint to recovery.
-        match lacks_records && turn.can_quarantine() {
+        match lacks_records {
             true => Err(Fault::Damaged {
                 segment: part.log_start,
                 position: 0,

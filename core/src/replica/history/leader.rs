@@ -10,11 +10,7 @@ impl Partition {
     /// Reports an only replica that has started again empty, once a reassignment adds another. The metadata forgets the loss when that
     /// one joins the ISR.
     pub(in crate::replica) fn report_if_lost(&self, turn: &mut Turn<'_>, placed: &PartitionImage) {
-        if placed.has_restarted_empty()
-            && placed.replicas.len() > 1
-            && placed.isr == [turn.me()]
-            && turn.can_quarantine()
-        {
+        if placed.has_restarted_empty() && placed.replicas.len() > 1 && placed.isr == [turn.me()] {
             self.report_rollback(turn, Cause::LostDirectory, 0, 0);
         }
     }

@@ -95,7 +95,7 @@ impl Partition {
         placed: &PartitionImage,
         succession: Succession,
     ) {
-        let is_interrupted = turn.can_quarantine() && succession.is_interrupted;
+        let is_interrupted = succession.is_interrupted;
         let is_emptied = |log: &Log| log.end() > 0 && log.start() == log.end();
         self.provenance = Provenance {
             may_have_forked: !placed.isr.contains(&turn.me()) && self.may_have_forked(turn, placed),

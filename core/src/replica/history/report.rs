@@ -4,7 +4,7 @@ use alloc::format;
 
 use crate::finding::{Cause, Finding, Kind};
 use crate::ids::{BrokerId, Offset};
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::replica::partition::Partition;
 use crate::turn::Turn;
 use crate::wire::Str;
@@ -21,7 +21,7 @@ impl Partition {
     ) {
         let partition = Str::from(self.folder());
         let finding = Finding::new(Kind::RolledBack, partition.clone());
-        store(turn, finding.because(cause).at(leader_end..committed_end));
+        turn.report(finding.because(cause).at(leader_end..committed_end));
         turn.notice(Notice::LogRolledBack {
             partition,
             leader_end,
@@ -38,21 +38,11 @@ pub(in crate::replica) fn report_broker_rollback(
     partition: Str,
 ) {
     let finding = Finding::new(Kind::RolledBack, format!("broker.{}", broker.0));
-    store(turn, finding.because(cause));
+    turn.report(finding.because(cause));
     turn.notice(Notice::BrokerRolledBack { broker, partition });
 }
 
 /// Reports why the next effect quarantines a directory.
 pub(super) fn report_quarantine(turn: &mut Turn<'_>, cause: Cause, directory: &str) {
-    store(
-        turn,
-        Finding::new(Kind::Quarantined, directory).because(cause),
-    );
-}
-
-fn store(turn: &mut Turn<'_>, finding: Finding) {
-    // A driver of release 0.3.0 has no such effect.
-    if turn.can_quarantine() {
-        turn.report(finding);
-    }
+    turn.report(Finding::new(Kind::Quarantined, directory).because(cause));
 }

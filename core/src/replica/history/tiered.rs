@@ -58,7 +58,8 @@ impl Partition {
             self.continues_inherited(turn, start) && (is_compacted || evidence.ends_in_transaction);
         let rollback = match may_be_inconsistent {
             true => Some(Cause::InconsistentObjects),
-            false => (turn.can_quarantine() && self.is_rolled_back_leader(turn, log))
+            false => self
+                .is_rolled_back_leader(turn, log)
                 .then_some(Cause::BehindObjects),
         };
         if let Some(cause) = rollback {
@@ -82,7 +83,6 @@ impl Partition {
                 && remote.inherited_from(last).is_some()
         });
         is_inherited
-            && turn.can_quarantine()
             && image
                 .partition(topic, number)
                 .is_some_and(|placed| placed.leader == Some(turn.me()))
@@ -130,7 +130,7 @@ impl Partition {
             (remote.start()..remote.end()).contains(&first)
                 && !(is_overruled && remote.is_own(remote.find(first)))
         };
-        if turn.can_quarantine() && log.transactions.open().any(is_lost) {
+        if log.transactions.open().any(is_lost) {
             // Nothing shows the offset of the marker.
             self.report_rollback(turn, Cause::LostMarker, log.end(), log.end());
         }
@@ -147,7 +147,7 @@ impl Partition {
         turn: &mut Turn<'_>,
         placed: &PartitionImage,
     ) -> bool {
-        let is_due = self.leading().is_none() && turn.can_quarantine();
+        let is_due = self.leading().is_none();
         let remote = turn.image.remote_log(self.topic_id, self.number);
         let Some((log, remote)) = (self.log().zip(remote))
             .filter(|(log, remote)| is_due && log.start() < log.end().min(remote.start()))

@@ -10,7 +10,7 @@ use crate::ids::{LogId, Offset, SegmentId};
 use crate::image::PartitionImage;
 use crate::log::Log;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::replica::lifecycle::StepDown;
 use crate::replica::maintenance::LogFiles;
 use crate::replica::partition::Partition;
@@ -25,7 +25,7 @@ impl Replicas {
     pub(crate) fn fail(&mut self, turn: &mut Turn<'_>, id: LogId, fault: Fault) {
         let partition = self.table.partition_mut(id);
         partition.fail(fault);
-        turn.note(Note::LogFailed {
+        turn.notice(Notice::LogFailed {
             log: id,
             folder: partition.folder(),
             fault,

@@ -5,7 +5,7 @@ use crate::error::Lack;
 use crate::event::LogEvent;
 use crate::ids::{Gen, LogId, Offset};
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::recovery::Recovered;
 use crate::replica::disk_health::DiskHealth;
 use crate::replica::leading::on_log_advanced;
@@ -73,7 +73,7 @@ impl Replicas {
         let (cut_bytes, committed, covered) =
             (recovered.cut_bytes, recovered.committed, recovered.covered);
         let log = recovered.into_log();
-        turn.note(Note::LogOpened {
+        turn.notice(Notice::LogOpened {
             log: id,
             folder: partition.folder(),
             start: log.start(),

@@ -162,7 +162,7 @@ impl PeerEnds {
     }
 
     fn record(&mut self, turn: &Turn<'_>, partition: &Partition, broker: BrokerId) {
-        let is_checked = turn.can_quarantine() && partition.settings.flush == FlushPolicy::Sync;
+        let is_checked = partition.settings.flush == FlushPolicy::Sync;
         let stored = stored_by(broker, partition).filter(|_| is_checked);
         let Some(((last_epoch, offset), peer)) = stored.zip(self.0.get_mut(&broker)) else {
             return;

@@ -14,7 +14,7 @@ use crate::ids::LogId;
 use crate::image::{Image, Topic};
 use crate::mutant;
 use crate::names::folder;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::replica::history::{Removal, may_delete_past_replica, remove_directory};
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
@@ -48,7 +48,7 @@ impl Replicas {
             remove_directory(turn, id, folder(name, number), topic_id, removal.cause());
         }
         self.maybe_end_hang(turn);
-        turn.note_news(Note::TopicRemoved { name: name.clone() });
+        turn.note_news(Notice::TopicRemoved { name: name.clone() });
     }
 
     /// Removes this broker's replica of a partition, if it has one.
@@ -77,7 +77,7 @@ impl Replicas {
             );
         }
         self.close(turn, id, ErrorCode::NotLeaderOrFollower);
-        turn.note(Note::ReplicaRemoved {
+        turn.notice(Notice::ReplicaRemoved {
             folder: folder.clone(),
         });
         mutant!(MovedReplicaStays => return self.maybe_end_hang(turn));

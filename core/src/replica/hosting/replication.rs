@@ -7,7 +7,7 @@ use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, ConnId, LogId};
 use crate::log::Log;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::protocol::{Fetched, FetchedPartition};
 use crate::replica::SessionState;
 use crate::replica::following::{Applied, Follower, NextStep, append_fetched, reconcile};
@@ -15,7 +15,7 @@ use crate::replica::leading::FollowerFetch;
 use crate::replica::lifecycle::StepDown;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::live::{AlterPartitionResponse, FetchRequest};
+use crate::wire::generated::{AlterPartitionResponse, FetchRequest};
 
 /// The leader's side.
 impl Replicas {
@@ -218,7 +218,7 @@ impl Replicas {
         (self.tiering).delete_local(turn, &mut self.table, id, log_start.min(end));
         self.table.files(id).maybe_checkpoint(turn);
         if !is_intact && self.table.partition_mut(id).is_stuck() {
-            turn.note(Note::LeaderDamaged {
+            turn.notice(Notice::LeaderDamaged {
                 folder: self.table.partition(id).folder(),
                 leader: follower.leader,
                 offset: end,

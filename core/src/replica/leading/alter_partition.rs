@@ -18,8 +18,8 @@ use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::{Call, Turn};
 use crate::wire::Uuid;
-use crate::wire::live::alter_partition_request::{BrokerState, PartitionData, TopicData};
-use crate::wire::live::{AlterPartitionRequest, AlterPartitionResponse};
+use crate::wire::generated::alter_partition_request::{BrokerState, PartitionData, TopicData};
+use crate::wire::generated::{AlterPartitionRequest, AlterPartitionResponse};
 
 /// How long the broker waits before it retries a lost or rejected request.
 const BACKOFF: Duration = Duration::from_millis(100);

@@ -4,7 +4,7 @@ use super::leader::Leader;
 use crate::ids::{BrokerId, Epoch, Offset};
 use crate::log::Log;
 use crate::mutant;
-use crate::wire::live::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_request::FetchPartition;
 
 /// Returns the `DivergingEpoch` for a Fetch whose log differs from this one (KIP-595). A Fetch without a last epoch has none.
 pub(crate) fn divergence(log: &Log, asked: &FetchPartition) -> Option<(Epoch, Offset)> {

@@ -21,13 +21,13 @@ use super::leader::{Leader, Progress};
 use crate::ids::{BrokerId, Offset};
 use crate::image::PartitionImage;
 use crate::mutant;
-use crate::note::{Note, Notice};
+use crate::notice::Notice;
 use crate::replica::maintenance::LogFiles;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Turn};
-use crate::wire::live::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_request::FetchPartition;
 
 /// Step 1: the metadata.
 impl Leading {
@@ -42,7 +42,7 @@ impl Leading {
         if let Some((leader, _)) = partition.leading()
             && leader.in_sync.members != image.isr
         {
-            turn.note(Note::IsrChanged {
+            turn.notice(Notice::IsrChanged {
                 folder: partition.folder(),
                 from: leader.in_sync.members.clone(),
                 to: image.isr.clone(),
@@ -59,7 +59,7 @@ impl Leading {
             return false;
         };
         if is_elected {
-            turn.note(Note::LeaderStarted {
+            turn.notice(Notice::LeaderStarted {
                 topic_id: partition.topic_id,
                 folder: partition.folder(),
                 epoch: leader.epoch,
@@ -175,7 +175,7 @@ impl FollowerFetch<'_> {
             && leader.in_sync.members.contains(&self.follower)
             && has_longer_log(log, self.row);
         if outranks {
-            turn.note(Note::LogShorter {
+            turn.notice(Notice::LogShorter {
                 folder: partition.folder(),
                 end: log.end(),
                 follower: self.follower,
@@ -354,7 +354,7 @@ impl Leading {
             let end = log.end();
             if is_unverified && leader.awaits(follower) {
                 let folder = partition.folder();
-                turn.note(Note::FollowerAwaited { folder, follower });
+                turn.notice(Notice::FollowerAwaited { folder, follower });
             }
             is_in_any_isr |= leader.in_sync.all().any(|id| id == follower);
             if (partition.leader_mut())

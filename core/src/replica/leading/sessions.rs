@@ -11,9 +11,9 @@ use core::ops::Bound::{Excluded, Unbounded};
 use crate::ids::{BrokerId, ConnId};
 use crate::mutant;
 use crate::replica::partition::Partition;
-use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use crate::wire::live::fetch_response::PartitionData;
-use crate::wire::live::{FetchRequest, FetchResponse};
+use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use crate::wire::generated::fetch_response::PartitionData;
+use crate::wire::generated::{FetchRequest, FetchResponse};
 use crate::wire::{Records, Uuid};
 
 /// The `session_epoch` of a Fetch that starts a session.

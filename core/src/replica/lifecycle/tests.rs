@@ -58,11 +58,7 @@ fn replica_in(phase: Phase) -> Partition {
         partitions: Vec::new(),
         configs: BTreeMap::new(),
     };
-    let settings = Settings::of(
-        &topic,
-        &Image::default(),
-        &crate::config::NodeConfig::new(Config::new(ME, "host", 1)),
-    );
+    let settings = Settings::of(&topic, &Image::default(), &Config::new(ME, "host", 1));
     let mut replica = Partition::opening(LogId(0), topic.id, "orders".into(), 0, settings);
     if phase != Phase::Opening {
         open(&mut replica);

@@ -180,20 +180,6 @@ impl Checkpoints {
             || log.epoch_of_checkpoint(safe) > self.covered_epoch
             || is_worth_writing && (is_roll_safe || self.appended_bytes >= interval)
     }
-
-    /// Returns the values of the deprecated fields of [`Partition`], in the order `since_checkpoint`, `covered`, `sealed`,
-    /// `replaced` and `thrifty`.
-    pub(in crate::replica) fn deprecated_fields(
-        &self,
-    ) -> (u64, bool, Option<Offset>, Vec<SegmentId>, bool) {
-        (
-            self.appended_bytes,
-            self.covers_log,
-            self.uncovered_roll,
-            self.replaced.clone(),
-            self.delete_replaced_now,
-        )
-    }
 }
 
 /// Takes the checkpoints of idle logs. If the node's logs together have too much beyond their checkpoints, it takes the largest ones' too.
@@ -210,7 +196,8 @@ pub(super) fn sweep(turn: &mut Turn<'_>, table: &mut ReplicaTable) {
     let mut allowed = CHECKPOINTS_PER_SWEEP;
     for id in changed {
         let partition = table.partition_mut(id);
-        partition.update_checkpoints(|state| state.sweeps = IDLE_SWEEPS.min(state.sweeps + 1));
+        let state = partition.checkpoints_mut();
+        state.sweeps = IDLE_SWEEPS.min(state.sweeps + 1);
         let (state, Some(log)) = (partition.checkpoints(), partition.log()) else {
             continue;
         };
@@ -246,7 +233,7 @@ impl LogFiles<'_> {
         {
             let (safe, active) = (self.partition.safe(), log.segments.active().base);
             let uncovered_roll = (active > safe).then_some(active);
-            (self.partition).update_checkpoints(|state| state.uncovered_roll = uncovered_roll);
+            self.partition.checkpoints_mut().uncovered_roll = uncovered_roll;
             self.checkpoint(turn);
             self.maybe_write_txn_index(turn);
             self.maybe_write_offset_index(turn);
@@ -282,7 +269,7 @@ impl LogFiles<'_> {
     pub(super) fn checkpoint_and_delete(&mut self, turn: &mut Turn<'_>, mut gone: Vec<SegmentId>) {
         if let Some(log) = self.partition.log() {
             let checkpoint = Checkpoint::encode(log, self.partition.safe());
-            (self.partition).update_checkpoints(|state| gone.append(&mut state.replaced));
+            gone.append(&mut self.partition.checkpoints_mut().replaced);
             self.push(turn, SegmentOp::Trim { checkpoint, gone });
             self.partition.cover();
         }

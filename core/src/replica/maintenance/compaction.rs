@@ -14,7 +14,7 @@ use crate::ids::{Gen, LogId, Offset, SegmentId};
 use crate::log::{Aborted, Compaction, Segment};
 use crate::mirror::WAY_BACK;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::probe;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
@@ -89,7 +89,7 @@ impl Maintenance {
         let Some(partition) = partition.filter(|one| one.generation() == generation) else {
             return;
         };
-        partition.update_checkpoints(|state| state.on_compacted(upto.is_some()));
+        partition.checkpoints_mut().on_compacted(upto.is_some());
         let compacted = upto.and_then(|upto| {
             let log = partition.log_mut()?;
             let has_advanced = log.on_compacted(upto);
@@ -97,7 +97,7 @@ impl Maintenance {
             has_advanced.then(|| (upto, sealed.map(|segment| segment.size).sum()))
         });
         if let Some((upto, bytes)) = compacted {
-            turn.note(Note::LogCompacted {
+            turn.notice(Notice::LogCompacted {
                 log: id,
                 folder: partition.folder(),
                 upto,
@@ -137,7 +137,10 @@ impl LogFiles<'_> {
             obsolete = [segment.id()].into();
         }
         let segment_count = log.segments.iter().count();
-        if partition.update_checkpoints(|state| state.on_replaced(obsolete, segment_count)) {
+        if partition
+            .checkpoints_mut()
+            .on_replaced(obsolete, segment_count)
+        {
             self.checkpoint(turn);
         }
     }

@@ -10,7 +10,7 @@ use crate::effect::{Cut, Effect, SegmentOp};
 use crate::ids::{Gen, Offset, SegmentId};
 use crate::log::Log;
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::read_plan::IndexPiece;
 use crate::replica::partition::Partition;
 use crate::time::TimerId;
@@ -51,7 +51,7 @@ impl LogFiles<'_> {
     /// As [`Self::truncate`], for a log that is open and loses records.
     pub(in crate::replica) fn truncate_and_log(&mut self, turn: &mut Turn<'_>, to: Cut) {
         let (Cut::To(end) | Cut::Anew(end)) = to;
-        turn.note(Note::LogTruncated {
+        turn.notice(Notice::LogTruncated {
             log: self.partition.id,
             folder: self.partition.folder(),
             from: self.partition.log().map_or(0, Log::end),
@@ -104,10 +104,7 @@ impl LogFiles<'_> {
             self.push(turn, SegmentOp::Hurry);
         }
         if let Some(gone) = gone {
-            if turn.options.reports_trims {
-                (self.partition)
-                    .update_checkpoints(|state| state.stored_start = Some(stored_start));
-            }
+            self.partition.checkpoints_mut().stored_start = Some(stored_start);
             self.checkpoint_and_delete(turn, gone);
             turn.tell(self.partition.id, Change::Trimmed);
         }
@@ -134,7 +131,7 @@ impl LogFiles<'_> {
             return false;
         };
         let lagging = (stored < start).then(|| stored.max(before));
-        (self.partition).update_checkpoints(|state| state.stored_start = lagging);
+        self.partition.checkpoints_mut().stored_start = lagging;
         turn.tell(self.partition.id, Change::Trimmed);
         true
     }

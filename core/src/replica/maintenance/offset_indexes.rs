@@ -47,7 +47,7 @@ impl LogFiles<'_> {
                 segment: segment.id(),
                 bytes: OffsetIndex(segment.index().copied().collect()).encode(segment),
             });
-            (self.partition).update_checkpoints(|state| state.is_writing_index = true);
+            self.partition.checkpoints_mut().is_writing_index = true;
         }
     }
 }
@@ -64,13 +64,13 @@ impl ReplicaTable {
         let Some(partition) = self.get_mut(id).filter(|it| it.generation() == generation) else {
             return;
         };
-        partition.update_checkpoints(|state| state.is_writing_index = false);
+        partition.checkpoints_mut().is_writing_index = false;
         let Some((written, log)) = written.zip(partition.log_mut()) else {
             return;
         };
         if let Some(segment) = log.segments.get_mut(written) {
             segment.on_index_file_written();
-            partition.update_checkpoints(super::Checkpoints::on_index_file_written);
+            partition.checkpoints_mut().on_index_file_written();
         }
         LogFiles::new(partition).maybe_write_offset_index(turn);
         let state = partition.checkpoints();

@@ -11,7 +11,7 @@ use crate::effect::{Effect, SegmentOp};
 use crate::event::CorruptRange;
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::mutant;
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;

@@ -6,7 +6,7 @@ use super::ReplicaTable;
 use crate::ids::{Offset, ReadId};
 use crate::log::{Log, Segment};
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::read_plan::Unlisted;
 use crate::remote::{RemoteDone, RemoteId, RemoteResult};
 use crate::scan::{Scan, Scanned};
@@ -54,7 +54,7 @@ impl ReplicaTable {
             // Retention may have deleted the object meanwhile, which is no failure.
             (Err(error), Some(partition)) if partition.start() <= chunk.read.from => {
                 chunk.failure = Some(error.cause);
-                turn.note(Note::RemoteFailed {
+                turn.notice(Notice::RemoteFailed {
                     operation: "read",
                     folder: partition.folder(),
                     error,

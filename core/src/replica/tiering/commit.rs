@@ -12,8 +12,8 @@ use crate::remote::{Cause, RemoteError, RemoteSegment};
 use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::turn::{Call, Turn};
-use crate::wire::live::AlterRemoteLogsRequest;
-use crate::wire::live::alter_remote_logs_request::RemoteLogChange;
+use crate::wire::generated::AlterRemoteLogsRequest;
+use crate::wire::generated::alter_remote_logs_request::RemoteLogChange;
 
 /// The changes in one request, at most.
 const MAX_CHANGES: usize = 10_000;
@@ -83,7 +83,7 @@ impl Tiering {
             return;
         }
         let mut logs = Vec::new();
-        while logs.len() < turn.options.limit(MAX_CHANGES)
+        while logs.len() < turn.limit_cap.limit(MAX_CHANGES)
             && let Some(id) = self.uncommitted.pop_first()
         {
             logs.extend(

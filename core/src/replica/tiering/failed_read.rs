@@ -35,8 +35,7 @@ impl Tiering {
     ) {
         let min_timestamp = match chunk.read.owner {
             Owner::Recheck { min_timestamp } => min_timestamp,
-            // A driver without markers does not expect reads that no client has asked for.
-            _ if chunk.failure.is_none() || !turn.options.writes_markers => return,
+            _ if chunk.failure.is_none() => return,
             Owner::Search(search) => Some(search.timestamp),
             Owner::Fetch | Owner::Share { .. } => None,
             Owner::Groups(_) | Owner::Transactions(_) | Owner::Comparison { .. } => return,

@@ -24,7 +24,7 @@ use super::table::ReplicaTable;
 use crate::ids::{LogId, MetaIndex, Offset};
 use crate::image::{Delta, Image};
 use crate::mutant;
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::remote::{Cause, RemoteError, RemoteRead, RemoteSegment, UploadId};
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
@@ -216,7 +216,7 @@ impl Tiering {
         {
             tier.upload = UploadState::Idle;
             if remote.segments().get(remote.find(segment.end - 1)) == Some(&segment) {
-                turn.note(Note::SegmentUploaded {
+                turn.notice(Notice::SegmentUploaded {
                     folder,
                     base,
                     end: segment.end,
@@ -339,7 +339,7 @@ impl Tiering {
         let folder = log
             .and_then(|log| table.get(log))
             .map_or_else(String::new, Partition::folder);
-        self.check.is_failing |= turn.options.writes_markers && is_outage(error.cause);
+        self.check.is_failing |= is_outage(error.cause);
         report_failure(turn, operation, folder, error);
         self.schedule_retry(turn);
     }
@@ -391,7 +391,7 @@ fn report_failure(
     folder: String,
     error: RemoteError,
 ) {
-    turn.note(Note::RemoteFailed {
+    turn.notice(Notice::RemoteFailed {
         operation,
         folder,
         error,
@@ -412,7 +412,6 @@ fn unexpected() -> RemoteError {
 
 /// The sizes of a tiered partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct TieredSizes {
     /// The bytes of batches in the object store.
     pub remote_bytes: u64,

@@ -57,7 +57,7 @@ impl Tiering {
         let (image, partition) = (turn.image, table.partition(id));
         for source in image.remote_sources(partition.topic_id, partition.number) {
             self.check.pins.unused_since.remove(&source);
-            if turn.options.writes_markers && self.check.pins.pinned.insert(source) {
+            if self.check.pins.pinned.insert(source) {
                 turn.push(list_markers(source));
             }
         }

@@ -14,11 +14,11 @@ use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
 use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::FlushPolicy;
-use crate::effect::{Cut, Effect};
+use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
 use crate::image::{Image, PartitionImage};
 use crate::log::{LastBatch, Log};
-use crate::note::Note;
+use crate::notice::Notice;
 use crate::records::Header;
 use crate::recovery::Recovered;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteRead, RemoteResult};
@@ -141,7 +141,7 @@ impl Partition {
         {
             let evidence = progress.unwrap_or_default().evidence;
             let kept_for = self.check_restart(turn, start, evidence);
-            turn.note(Note::RestartedAtRemoteEnd {
+            turn.notice(Notice::RestartedAtRemoteEnd {
                 folder: self.folder(),
                 from: log.end(),
                 to: start,
@@ -193,12 +193,8 @@ impl Tiering {
             .filter(|log| partition.remote_end().is_some_and(|end| log.end() >= end))
         {
             // The log is looked at again once it is open.
-            Some(_) if turn.can_quarantine() => {
+            Some(_) => {
                 table.partition_mut(id).on_leader_differs_from_objects(turn);
-            }
-            Some(log) => {
-                let to = Cut::To(log.oldest());
-                table.files(id).truncate_and_log(turn, to);
             }
             None => self.read_remote_checkpoint(turn, table, id, None),
         }
@@ -236,7 +232,7 @@ impl Tiering {
         {
             return;
         }
-        let verifies = turn.can_quarantine();
+        let verifies = true;
         mutant!(DroppedObjectsUnchecked => verifies = false);
         let comparison = partition.next_comparison(image).filter(|_| verifies);
         let local =
@@ -265,9 +261,7 @@ impl Tiering {
             return turn.push(Effect::Remote(RemoteId::Start(id, start), read));
         }
         let at = remote.find(start - 1);
-        let last = Some(at).filter(|at| {
-            *at < remote.segments().len() && (remote.is_own(*at) || turn.can_quarantine())
-        });
+        let last = Some(at).filter(|at| *at < remote.segments().len());
         mutant!(RemoteProducersNotLoaded => last = None);
         match last.and_then(|last| image.remote_object(topic_id, number, last)) {
             Some(object) => {

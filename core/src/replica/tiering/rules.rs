@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::image::Image;
 use crate::time::Wall;
 use crate::wire::Str;
@@ -45,7 +45,7 @@ pub struct TieringRules {
 }
 
 impl TieringRules {
-    pub(crate) fn of(configs: &Configs, image: &Image, config: &NodeConfig) -> Self {
+    pub(crate) fn of(configs: &Configs, image: &Image, config: &Config) -> Self {
         let number = |name, default| number(configs, image, config, name, default);
         let local = |name, configured: Option<i64>, (total, default)| match number(
             name,
@@ -96,11 +96,7 @@ impl TieringRules {
     }
 
     /// Checks the local retention against the total retention, as Kafka does.
-    pub(crate) fn check(
-        configs: &Configs,
-        image: &Image,
-        config: &NodeConfig,
-    ) -> Result<(), String> {
+    pub(crate) fn check(configs: &Configs, image: &Image, config: &Config) -> Result<(), String> {
         for (local_name, configured, name, default) in [
             (
                 "local.retention.ms",
@@ -142,7 +138,7 @@ impl TieringRules {
 }
 
 /// Returns a topic's value of a config, or else `default`.
-fn number(configs: &Configs, image: &Image, config: &NodeConfig, name: &str, default: i64) -> i64 {
+fn number(configs: &Configs, image: &Image, config: &Config, name: &str, default: i64) -> i64 {
     image
         .dynamic(config.broker, configs, name)
         .and_then(|text| text.parse().ok())
@@ -157,7 +153,7 @@ pub(crate) fn is_set(configs: &Configs, name: &str) -> bool {
 }
 
 /// Returns true if a topic with these configs is compacted.
-pub(crate) fn is_compacted(configs: &Configs, image: &Image, config: &NodeConfig) -> bool {
+pub(crate) fn is_compacted(configs: &Configs, image: &Image, config: &Config) -> bool {
     let policies = image
         .dynamic(config.broker, configs, "cleanup.policy")
         .unwrap_or(&config.cleanup_policy);

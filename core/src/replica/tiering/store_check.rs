@@ -15,7 +15,7 @@ use crate::effect::Effect;
 use crate::ids::{BrokerId, LogId, Offset};
 use crate::image::{Image, Place, Point};
 use crate::mutant;
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::probe;
 use crate::remote::{
     Marker, Position, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory, successor_in,
@@ -88,14 +88,9 @@ pub(super) struct StoreCheck {
     pub(super) pins: Pins,
 }
 
-/// Returns true if the driver can handle markers. Metadata of an earlier feature level only reads them: any is another history's.
-pub(super) fn reads_markers(turn: &Turn<'_>) -> bool {
-    turn.options.writes_markers && turn.config.has_remote_storage
-}
-
-/// Returns true if the metadata can also tell histories and stores apart.
+/// Returns true if there is a store, and the metadata can tell histories and stores apart.
 pub(super) fn is_checked(turn: &Turn<'_>) -> bool {
-    reads_markers(turn) && turn.image.position().is_some()
+    turn.config.has_remote_storage && turn.image.position().is_some()
 }
 
 impl StoreCheck {
@@ -228,7 +223,7 @@ impl Tiering {
         let is_due = check.is_requested || check.waiting != Waiting::default();
         let is_idle = check.running.is_none() && !check.is_backing_off;
         let Some(cluster_id) =
-            (turn.image.cluster_id).filter(|_| reads_markers(turn) && is_due && is_idle)
+            (turn.image.cluster_id).filter(|_| turn.config.has_remote_storage && is_due && is_idle)
         else {
             return;
         };

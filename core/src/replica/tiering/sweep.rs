@@ -11,12 +11,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::store_check::{is_checked, reads_markers};
+use super::store_check::is_checked;
 use super::{Tiering, UploadState, unexpected};
 use crate::effect::Effect;
 use crate::ids::{Epoch, LogId, Offset};
 use crate::image::Image;
-use crate::note::Notice;
+use crate::notice::Notice;
 use crate::remote::{
     Cause, FOOTER_LEN, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult,
     Scope, TopicDirectory, Unused, UploadId,
@@ -292,7 +292,7 @@ impl Tiering {
 
     pub(super) fn start_sweep(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
         let image = turn.image;
-        let next = match reads_markers(turn) {
+        let next = match turn.config.has_remote_storage {
             true => &mut self.check.waiting.sweeps,
             false => &mut self.sweeps.ready,
         };
@@ -422,11 +422,7 @@ impl Tiering {
             self.send_remote_logs(turn, table);
             return None;
         }
-        let delay_ms = if turn.options.writes_markers {
-            turn.config.remote_delete_delay_ms
-        } else {
-            0
-        };
+        let delay_ms = turn.config.remote_delete_delay_ms;
         let now = turn.now.wall;
         let Plan { delete, mark } = plan(&sweep.directory, keys, orphans, now, delay_ms);
         if delete.is_empty() {

@@ -22,8 +22,8 @@ use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::Wall;
 use crate::turn::Turn;
-use crate::wire::live::RemoteSegmentIndex;
-use crate::wire::live::remote_segment_index::{RemoteConfig, RemoteEpoch};
+use crate::wire::generated::RemoteSegmentIndex;
+use crate::wire::generated::remote_segment_index::{RemoteConfig, RemoteEpoch};
 
 /// Returns the end of a segment's last batch that is not a hole.
 fn data_end(segment: &Segment) -> Offset {

@@ -100,11 +100,11 @@ impl Tiering {
         id: LogId,
         start: Offset,
     ) {
-        let verifies = turn.options.writes_markers;
-        mutant!(ObjectNotVerified => verifies = false);
         let partition = table.partition_mut(id);
+        let is_tiered = (partition.tier.as_ref()).is_some_and(|tier| tier.end.is_some());
+        mutant!(ObjectNotVerified => is_tiered = false);
         match &mut partition.tier {
-            Some(tier) if verifies && tier.end.is_some() => {
+            Some(tier) if is_tiered => {
                 tier.local_start = tier.local_start.max(start);
                 self.request_verification(turn, table, id);
                 self.start_store_check(turn);

@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 
 use crate::ids::{ConnId, LogId, Offset};
 use crate::mutant;
-use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use crate::wire::live::fetch_response::PartitionData;
-use crate::wire::live::{FetchRequest, FetchResponse};
+use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use crate::wire::generated::fetch_response::PartitionData;
+use crate::wire::generated::{FetchRequest, FetchResponse};
 use crate::wire::{Records, Str, Uuid};
 
 /// A partition's position in its session. The lowest is served first.

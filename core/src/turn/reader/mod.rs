@@ -170,7 +170,7 @@ impl Reader {
 
 impl Turn<'_> {
     pub(crate) fn has_slot(&self, pool: Option<Pool>) -> bool {
-        pool.is_none_or(|pool| self.reader.slots.is_free(pool, self.options))
+        pool.is_none_or(|pool| self.reader.slots.is_free(pool, self.limit_cap))
     }
 
     pub(crate) fn submit(&mut self, read: Read, planned: Planned) -> ReadId {
@@ -192,7 +192,7 @@ impl Turn<'_> {
 
     /// Gives the free slots to queued reads. Each is planned again, because its log may have changed meanwhile.
     pub(crate) fn start_queued_reads(&mut self, plan: impl Fn(&Self, &Read) -> Option<Planned>) {
-        while let Some(id) = self.reader.slots.promote(self.options)
+        while let Some(id) = self.reader.slots.promote(self.limit_cap)
             && let Some(mut entry) = self.reader.reads.remove(&id)
         {
             entry.state = match plan(self, &entry.read).filter(|one| one.pool == entry.pool) {

@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::Owner;
 use crate::ids::{ConnId, ReadId};
-use crate::options::Options;
+use crate::limit_cap::LimitCap;
 use crate::wire::Str;
 
 /// A kind of read with its own slots, so that no kind can starve another.
@@ -17,8 +17,8 @@ pub(crate) enum Pool {
 }
 
 impl Pool {
-    fn size(self, options: Options) -> usize {
-        options.limit(match self {
+    fn size(self, limit_cap: LimitCap) -> usize {
+        limit_cap.limit(match self {
             Self::LocalShare => 64,
             Self::RemoteShare | Self::RemoteFetch => 32,
             Self::RemoteSearch => 8,
@@ -66,9 +66,9 @@ struct Usage {
 
 impl Slots {
     /// Returns true if a new read may start at once.
-    pub(super) fn is_free(&self, pool: Pool, options: Options) -> bool {
+    pub(super) fn is_free(&self, pool: Pool, limit_cap: LimitCap) -> bool {
         (self.0.get(&pool))
-            .is_none_or(|usage| usage.queues.is_empty() && usage.taken.len() < pool.size(options))
+            .is_none_or(|usage| usage.queues.is_empty() && usage.taken.len() < pool.size(limit_cap))
     }
 
     pub(super) fn has_queue(&self, pool: Pool) -> bool {
@@ -95,10 +95,10 @@ impl Slots {
     }
 
     /// Gives a free slot to the oldest read among the clients with the fewest slots, and returns that read.
-    pub(super) fn promote(&mut self, options: Options) -> Option<ReadId> {
+    pub(super) fn promote(&mut self, limit_cap: LimitCap) -> Option<ReadId> {
         let mut pools = self.0.iter_mut();
         let (_, usage) = pools.find(|(pool, usage)| {
-            !usage.queues.is_empty() && usage.taken.len() < pool.size(options)
+            !usage.queues.is_empty() && usage.taken.len() < pool.size(limit_cap)
         })?;
         let candidates = usage.queues.iter().filter_map(|(client, queue)| {
             let taken = usage
@@ -132,16 +132,16 @@ mod tests {
 
     #[test]
     fn a_free_slot_goes_to_the_client_with_the_fewest() {
-        let (mut slots, options) = (Slots::default(), Options::default());
+        let (mut slots, limit_cap) = (Slots::default(), LimitCap::default());
         let of = |conn| (Pool::RemoteSearch, Client::Connection(ConnId(conn)));
         for id in 0..11 {
-            let is_free = slots.is_free(Pool::RemoteSearch, options);
+            let is_free = slots.is_free(Pool::RemoteSearch, limit_cap);
             slots.enter(of(1 + id / 10), ReadId(id), is_free);
         }
-        assert_eq!(slots.promote(options), None);
+        assert_eq!(slots.promote(limit_cap), None);
         let order = [0, 1, 2].map(|ended| {
             slots.leave(of(1), ReadId(ended));
-            slots.promote(options).unwrap().0
+            slots.promote(limit_cap).unwrap().0
         });
         assert_eq!(order, [10, 8, 9]);
     }

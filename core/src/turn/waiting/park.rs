@@ -14,7 +14,7 @@ use crate::error::ErrorCode;
 use crate::ids::{CallId, ConnId, LogId, Offset, ProposalId, ReqId};
 use crate::image::Image;
 use crate::protocol::{Body, Request, Response};
-use crate::wire::live::{FetchRequest, ProduceResponse};
+use crate::wire::generated::{FetchRequest, ProduceResponse};
 use crate::wire::{Str, Uuid};
 
 /// A reply that waits.

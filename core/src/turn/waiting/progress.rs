@@ -12,8 +12,10 @@ use crate::ids::{LogId, ReadId};
 use crate::mutant;
 use crate::turn::Turn;
 use crate::turn::reader::Reader;
-use crate::wire::live::share_fetch_response::AcquiredRecords;
-use crate::wire::live::{DescribeShareGroupOffsetsResponse, ListOffsetsResponse, ShareProgress};
+use crate::wire::generated::share_fetch_response::AcquiredRecords;
+use crate::wire::generated::{
+    DescribeShareGroupOffsetsResponse, ListOffsetsResponse, ShareProgress,
+};
 use crate::wire::{Str, Uuid};
 
 /// A ListOffsets whose searches have not all ended.

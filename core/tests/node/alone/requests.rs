@@ -2,16 +2,19 @@
 
 use bytes::Bytes;
 use highwater_core::Offset;
-use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
-use highwater_core::live::Body;
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic};
 use highwater_core::records::Batch;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use highwater_core::wire::live::delete_records_request::{
+use highwater_core::wire::generated::create_topics_request::{
+    CreatableTopic, CreatableTopicConfig,
+};
+use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use highwater_core::wire::live::{CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest};
+use highwater_core::wire::generated::{
+    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
+};
 
 /// A produce of this record to each of these partitions.
 pub(crate) fn produce_of(

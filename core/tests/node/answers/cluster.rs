@@ -1,16 +1,15 @@
-use highwater_core::live::{Event, MetaEvent};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::alter_partition_request::{
+use highwater_core::wire::generated::alter_partition_request::{
     BrokerState, PartitionData as Wish, TopicData as Wishes,
 };
-use highwater_core::wire::live::describe_quorum_request::{PartitionData, TopicData};
-use highwater_core::wire::live::update_features_request::FeatureUpdateKey;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::describe_quorum_request::{PartitionData, TopicData};
+use highwater_core::wire::generated::update_features_request::FeatureUpdateKey;
+use highwater_core::wire::generated::{
     AllocateProducerIdsRequest, AlterPartitionRequest, ApiVersionsRequest, BrokerHeartbeatRequest,
     DescribeClusterRequest, DescribeQuorumRequest, MetadataRequest, UnregisterBrokerRequest,
     UpdateFeaturesRequest,
 };
-use highwater_core::{BrokerId, QuorumMember, TimerId};
+use highwater_core::{BrokerId, Event, MetaEvent, QuorumMember, TimerId};
 
 use super::Asked;
 use crate::alone::Alone;
@@ -189,7 +188,7 @@ fn the_cluster_is_asked_about() {
         2,
         ApiVersionsRequest::default(),
     );
-    let said = highwater_core::live::api_versions::unsupported();
+    let said = highwater_core::api::api_versions::unsupported();
     asked.note("to who asks in a version to come", &said);
     let gone = |asked: &mut Asked, why, broker_id| {
         asked.ask(

@@ -1,13 +1,13 @@
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::alter_configs_request::{
+use highwater_core::wire::generated::alter_configs_request::{
     AlterConfigsResource as Whole, AlterableConfig as Given,
 };
-use highwater_core::wire::live::describe_configs_request::DescribeConfigsResource;
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AlterConfigsRequest, DescribeConfigsRequest, FindCoordinatorRequest,
     IncrementalAlterConfigsRequest, ListConfigResourcesRequest,
 };

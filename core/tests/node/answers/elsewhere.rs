@@ -1,29 +1,29 @@
 //! What is asked of a broker that does not coordinate the group, or the transaction, or not yet.
 
-use highwater_core::BrokerId;
-use highwater_core::live::{Body, Event};
+use highwater_core::api::Body;
 use highwater_core::wire::Str;
-use highwater_core::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use highwater_core::wire::live::leave_group_request::MemberIdentity;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use highwater_core::wire::generated::leave_group_request::MemberIdentity;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_delete_request::{
+use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::{
+use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic,
 };
-use highwater_core::wire::live::txn_offset_commit_request::{
+use highwater_core::wire::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DeleteGroupsRequest, DescribeGroupsRequest,
     DescribeTransactionsRequest, EndTxnRequest, FindCoordinatorRequest, HeartbeatRequest,
     InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
     ListTransactionsRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest,
     SyncGroupRequest, TxnOffsetCommitRequest,
 };
+use highwater_core::{BrokerId, Event};
 
 use super::Asked;
 use crate::alone::Alone;

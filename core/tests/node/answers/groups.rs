@@ -1,15 +1,15 @@
 use highwater_core::wire::Str;
-use highwater_core::wire::live::leave_group_request::MemberIdentity;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::leave_group_request::MemberIdentity;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_delete_request::{
+use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::{
+use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     DeleteGroupsRequest, DescribeGroupsRequest, FindCoordinatorRequest, HeartbeatRequest,
     LeaveGroupRequest, ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest,
     OffsetFetchRequest, SyncGroupRequest,

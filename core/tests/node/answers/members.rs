@@ -2,12 +2,12 @@
 
 use bytes::Bytes;
 use highwater_core::TimerId;
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::leave_group_request::MemberIdentity;
-use highwater_core::wire::live::sync_group_request::SyncGroupRequestAssignment;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::leave_group_request::MemberIdentity;
+use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignment;
+use highwater_core::wire::generated::{
     DeleteGroupsRequest, DescribeGroupsRequest, FindCoordinatorRequest, HeartbeatRequest,
     JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, SyncGroupRequest,
 };

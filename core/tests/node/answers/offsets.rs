@@ -4,25 +4,25 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::TimerId;
-use highwater_core::live::{Body, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, transactional};
-use highwater_core::wire::live::add_partitions_to_txn_request::{
+use highwater_core::wire::generated::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_delete_request::{
+use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::{
+use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
-use highwater_core::wire::live::txn_offset_commit_request::{
+use highwater_core::wire::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DeleteGroupsRequest, DescribeGroupsRequest,
     EndTxnRequest, FindCoordinatorRequest, InitProducerIdRequest, JoinGroupRequest,
     ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest,

@@ -1,17 +1,17 @@
 //! Who reads: clients, with and without a session, and followers.
 
-use highwater_core::live::{Answer, Body, Reply};
+use highwater_core::api::{Body, Reply};
 use highwater_core::log::Aborted;
 use highwater_core::records::build::Producer;
-use highwater_core::wire::live::fetch_request::{
+use highwater_core::wire::generated::fetch_request::{
     FetchPartition, FetchTopic, ForgottenTopic, ReplicaState,
 };
-use highwater_core::wire::live::fetch_response::{
+use highwater_core::wire::generated::fetch_response::{
     EpochEndOffset, FetchableTopicResponse, PartitionData,
 };
-use highwater_core::wire::live::{FetchRequest, FetchResponse};
+use highwater_core::wire::generated::{FetchRequest, FetchResponse};
 use highwater_core::wire::{Message, Records, Request as _, Uuid, Writer};
-use highwater_core::{BrokerId, ErrorCode};
+use highwater_core::{Answer, BrokerId, ErrorCode};
 
 use super::Asked;
 use crate::alone::{Alone, create, one_batch, one_record, produce_of};

@@ -1,15 +1,15 @@
 use highwater_core::BrokerId;
 use highwater_core::records::Batch;
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::live::delete_records_request::{
+use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::offset_for_leader_epoch_request::{
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::generated::{
     DeleteRecordsRequest, FetchRequest, FindCoordinatorRequest, OffsetForLeaderEpochRequest,
     ProduceRequest,
 };

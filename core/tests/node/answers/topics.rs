@@ -1,20 +1,22 @@
-use highwater_core::live::Record;
-use highwater_core::wire::live::alter_replica_log_dirs_request::{
+use highwater_core::metadata::Record;
+use highwater_core::wire::generated::alter_replica_log_dirs_request::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic,
 };
-use highwater_core::wire::live::create_partitions_request::{
+use highwater_core::wire::generated::create_partitions_request::{
     CreatePartitionsAssignment, CreatePartitionsTopic,
 };
-use highwater_core::wire::live::create_topics_request::{
+use highwater_core::wire::generated::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
-use highwater_core::wire::live::delete_topics_request::DeleteTopicState;
-use highwater_core::wire::live::describe_log_dirs_request::DescribableLogDirTopic;
-use highwater_core::wire::live::describe_topic_partitions_request::{Cursor, TopicRequest};
-use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::delete_topics_request::DeleteTopicState;
+use highwater_core::wire::generated::describe_log_dirs_request::DescribableLogDirTopic;
+use highwater_core::wire::generated::describe_topic_partitions_request::{Cursor, TopicRequest};
+use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::{
     AlterReplicaLogDirsRequest, CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
     DescribeLogDirsRequest, DescribeTopicPartitionsRequest, ElectLeadersRequest,
     FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, PartitionChangeRecord,

@@ -1,15 +1,15 @@
 use highwater_core::Wall;
-use highwater_core::wire::live::add_partitions_to_txn_request::{
+use highwater_core::wire::generated::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
-use highwater_core::wire::live::describe_producers_request::TopicRequest;
-use highwater_core::wire::live::offset_fetch_request::{
+use highwater_core::wire::generated::describe_producers_request::TopicRequest;
+use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
-use highwater_core::wire::live::txn_offset_commit_request::{
+use highwater_core::wire::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DescribeProducersRequest,
     DescribeTransactionsRequest, EndTxnRequest, FindCoordinatorRequest, InitProducerIdRequest,
     ListTransactionsRequest, OffsetFetchRequest, TxnOffsetCommitRequest,

@@ -1,9 +1,9 @@
 //! All who were in sync were killed, and any of them may have lost the end of its log.
 
-use highwater_core::Note;
-use highwater_core::live::Record;
+use highwater_core::Notice;
+use highwater_core::metadata::Record;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::{BrokerRecord, LeaveGroupRequest};
+use highwater_core::wire::generated::{BrokerRecord, LeaveGroupRequest};
 
 use super::*;
 use crate::alone::recovered;
@@ -76,7 +76,7 @@ fn a_leader_serves_once_nobody_has_more_and_makes_way_otherwise() {
         alone.fire(TimerId::Heartbeat);
         assert_eq!(image(&alone, 0).leader, Some(leader));
         assert_eq!(serves(&alone), leader == ME);
-        let is_shorter = |note: &Note| matches!(note, Note::LogShorter { .. });
+        let is_shorter = |note: &Notice| matches!(note, Notice::LogShorter { .. });
         assert_eq!(alone.noted.iter().any(is_shorter), leader != ME);
     }
 }
@@ -116,7 +116,7 @@ fn who_never_fetches_is_waited_for_until_another_has() {
     }
     assert!(matches!(
         alone.noted.last(),
-        Some(Note::FollowerAwaited {
+        Some(Notice::FollowerAwaited {
             follower: THIRD,
             ..
         })

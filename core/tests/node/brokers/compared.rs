@@ -3,7 +3,7 @@
 use highwater_core::health::DESCRIBE_UNCLEAN_ELECTION;
 use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::ConfigRecord;
+use highwater_core::wire::generated::ConfigRecord;
 
 use super::reassignments::{cluster_with, set_isr, state};
 use super::*;
@@ -127,7 +127,7 @@ fn report_fully(
         bool,
     ),
 ) {
-    let log = wire::live::broker_heartbeat_request::LeaderlessLog {
+    let log = wire::generated::broker_heartbeat_request::LeaderlessLog {
         was_compacted: false,
         topic_id: alone.node.image().topics["both"].id,
         partition: 0,

@@ -1,12 +1,12 @@
 //! What the controller decides counts once it is committed, and may be refused.
 
-use highwater_core::live::{Command, MetaEvent};
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::{
+use highwater_core::metadata::Command;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::{
     AlterPartitionResponse, FetchRequest, InitProducerIdRequest, MetadataRequest, ProducerIdsRecord,
 };
-use highwater_core::{Outcome, ProposalId, QuorumRole};
+use highwater_core::{MetaEvent, Outcome, ProposalId, QuorumRole};
 
 use super::*;
 use crate::waits::{change, follow};

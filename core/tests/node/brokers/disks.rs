@@ -1,12 +1,13 @@
 //! Who leads and who is in sync, once disks have failed, been damaged or replaced, or processes been killed.
 
-use highwater_core::live::MetaEvent;
 use highwater_core::recovery::Recovered;
 use highwater_core::replica::{Partition, State};
-use highwater_core::wire::live::broker_heartbeat_request::OfflineTopic;
-use highwater_core::wire::live::{BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord};
+use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
+use highwater_core::wire::generated::{
+    BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord,
+};
 use highwater_core::wire::{Request as _, Uuid};
-use highwater_core::{Fault, FetchedPartition, Lack, LogEvent, QuorumRole};
+use highwater_core::{Fault, FetchedPartition, Lack, LogEvent, MetaEvent, QuorumRole};
 
 use super::*;
 use crate::alone::{create, recovered};
@@ -469,7 +470,7 @@ fn an_empty_disk_leads_nothing_though_its_broker_was_unregistered_before() {
         shrink(&mut alone, number, OTHER);
         alone.fire(TimerId::BrokerSession(OTHER));
         if is_unregistered {
-            let request = highwater_core::wire::live::UnregisterBrokerRequest {
+            let request = highwater_core::wire::generated::UnregisterBrokerRequest {
                 broker_id: OTHER.0,
                 ..Default::default()
             };

@@ -1,12 +1,11 @@
 //! Eligible leader replicas (KIP-966).
 
-use highwater_core::live::{Effect, Outbox};
 use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::broker_heartbeat_request::ElectableLog;
-use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::live::{ConfigRecord, ElectLeadersRequest};
-use highwater_core::{Fault, Outcome};
+use highwater_core::wire::generated::broker_heartbeat_request::ElectableLog;
+use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::generated::{ConfigRecord, ElectLeadersRequest};
+use highwater_core::{Effect, Fault, Outbox, Outcome};
 
 use super::reassignments::{cluster_with, set_isr, state};
 use super::*;

@@ -1,7 +1,6 @@
 //! A follower compares some batches with the leader's, because their leader epochs may be corrupt.
 
-use highwater_core::Cut;
-use highwater_core::live::Effect;
+use highwater_core::{Cut, Effect};
 
 use super::*;
 use crate::waits::change;

@@ -1,12 +1,13 @@
 //! What a follower takes of its leader's log, and what it deletes of its own.
 
-use highwater_core::live::{Answer, Effect};
 use highwater_core::log::Log;
 use highwater_core::records::build::{hole, transactional};
 use highwater_core::wire::Request as _;
-use highwater_core::wire::live::describe_producers_request::TopicRequest;
-use highwater_core::wire::live::{DescribeProducersRequest, FetchRequest, PartitionChangeRecord};
-use highwater_core::{Fault, Fetched, FlushPolicy, LogEvent, Note, SegmentOp};
+use highwater_core::wire::generated::describe_producers_request::TopicRequest;
+use highwater_core::wire::generated::{
+    DescribeProducersRequest, FetchRequest, PartitionChangeRecord,
+};
+use highwater_core::{Answer, Effect, Fault, Fetched, FlushPolicy, LogEvent, Notice, SegmentOp};
 
 use super::*;
 use crate::alone::{delete, produce_of};
@@ -183,7 +184,7 @@ fn an_answer_that_crosses_with_a_fetch_of_other_logs_is_followed_at_once() {
 fn people_are_told_once_that_a_leader_keeps_sending_what_is_damaged() {
     let (mut alone, ..) = controller();
     let number = led_there(&mut alone);
-    let is_told = |note: &&Note| matches!(note, Note::LeaderDamaged { .. });
+    let is_told = |note: &&Notice| matches!(note, Notice::LeaderDamaged { .. });
     for told in [0, 1, 1] {
         let damaged = FetchedPartition {
             damaged: true,

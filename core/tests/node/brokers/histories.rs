@@ -1,9 +1,9 @@
 //! Directories that differ from what the metadata or another broker expects, and which of them have lost something.
 
+use highwater_core::Notice;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::live::{BookmarkRecord, FetchRequest};
-use highwater_core::{Note, Notice};
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::generated::{BookmarkRecord, FetchRequest};
 
 use super::*;
 
@@ -46,7 +46,7 @@ fn returns(alone: &mut Alone, incarnation: u8, earlier: Uuid, bookmark: &str) ->
     let mut singles = alone.node.image().topics["single"].partitions.iter();
     let reports = [
         singles.any(PartitionImage::has_restarted_empty),
-        (alone.noted).contains(&Note::DataLost { broker: OTHER }),
+        (alone.noted).contains(&Notice::DataLost { broker: OTHER }),
         (alone.notices.iter()).any(|it| matches!(it, Notice::OutdatedDirectory { .. })),
     ];
     assert_eq!(reports, [reports[0]; 3]);

@@ -1,7 +1,7 @@
 //! Two processes with one broker id. `sim/tests/optimised/twins.rs` starts real copies.
 
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::BrokerRecord;
+use highwater_core::wire::generated::BrokerRecord;
 use highwater_core::{ConnId, Notice};
 
 use super::*;
@@ -102,7 +102,7 @@ fn a_replaced_process_does_nothing_more() {
             9,
             crate::alone::produce_of(NewRecord::default(), 1, 1000, &[("t", 0)]),
         );
-        assert_eq!(alone.diary, Some(vec![highwater_core::live::Effect::Exit]));
+        assert_eq!(alone.diary, Some(vec![highwater_core::Effect::Exit]));
     }
 }
 
@@ -112,7 +112,7 @@ fn the_loss_of_a_single_replica_is_reported() {
     let is_reported = |alone: Alone| {
         alone
             .noted
-            .contains(&highwater_core::Note::DataLost { broker: ME })
+            .contains(&highwater_core::Notice::DataLost { broker: ME })
     };
     assert_eq!(
         [alone.restart(), alone.replaced()].map(is_reported),
@@ -161,9 +161,8 @@ fn a_later_controller_does_not_take_a_delayed_registration_for_an_old_copy() {
 
 #[test]
 fn a_snapshot_deletes_a_topic_only_if_it_continues_the_nodes_history() {
-    use highwater_core::SegmentOp;
-    use highwater_core::live::{Effect, Event, MetaEvent};
-    use highwater_core::wire::live::RemoveTopicRecord;
+    use highwater_core::wire::generated::RemoveTopicRecord;
+    use highwater_core::{Effect, Event, MetaEvent, SegmentOp};
 
     for is_fork in [false, true] {
         let mut alone = Alone::new();

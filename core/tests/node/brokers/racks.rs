@@ -1,8 +1,8 @@
 //! Consumers that fetch from a follower in their rack (KIP-392).
 
-use highwater_core::live::FetchReply;
+use highwater_core::api::FetchReply;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::FetchRequest;
+use highwater_core::wire::generated::FetchRequest;
 
 use super::*;
 use crate::alone::produce_of;

@@ -1,17 +1,16 @@
 //! The controller's rules for reassignments, preferred leaders and the metadata version. `sim/tests/scenarios/moves.rs` moves real logs.
 
-use highwater_core::live::Command;
-use highwater_core::metadata::{Image, METADATA_VERSION};
-use highwater_core::wire::live::alter_partition_reassignments_request::{
+use highwater_core::metadata::{Command, Image, METADATA_VERSION};
+use highwater_core::wire::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AlterPartitionReassignmentsRequest, ConfigRecord, FeatureLevelRecord, ReassignmentRecord,
 };
 
-use highwater_core::wire::live::create_topics_request::CreatableReplicaAssignment;
+use highwater_core::wire::generated::create_topics_request::CreatableReplicaAssignment;
 
-use highwater_core::wire::live::broker_heartbeat_request::ElectableLog;
+use highwater_core::wire::generated::broker_heartbeat_request::ElectableLog;
 
 use super::*;
 

@@ -1,9 +1,8 @@
 //! What is committed is read once more, and what is done where it has rotted.
 
-use highwater_core::live::Effect;
 use highwater_core::log::Scrub;
 use highwater_core::records::build::NewRecord;
-use highwater_core::{Gen, Lack, LogEvent, Note, ReqId, SegmentId, SegmentOp};
+use highwater_core::{Effect, Gen, Lack, LogEvent, Notice, ReqId, SegmentId, SegmentOp};
 
 use super::*;
 use crate::alone::produce_of;
@@ -121,7 +120,7 @@ fn leading(replicas: i16, change: impl FnOnce(&mut Config)) -> Alone {
 
 fn is_refilled(alone: &Alone) -> bool {
     let mut noted = alone.noted.iter();
-    noted.any(|note| matches!(note, Note::LogRefilled { .. }))
+    noted.any(|note| matches!(note, Notice::LogRefilled { .. }))
 }
 
 #[test]
@@ -161,7 +160,7 @@ fn a_log_that_nobody_else_has_stays_in_use_though_it_has_rotted() {
     for log in [last_in_sync, sole] {
         alone.noted.clear();
         rots(&mut alone, log, 0, ROOM);
-        assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
+        assert!(matches!(alone.noted[..], [Notice::LogRotten { .. }]));
     }
 }
 
@@ -252,7 +251,7 @@ fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
         Some(scrub.segment.base)
     });
     assert_eq!(looked_at, [None, Some(1), None]);
-    assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
+    assert!(matches!(alone.noted[..], [Notice::LogRotten { .. }]));
     assert!(alone.node.partitions().all(|one| one.is_corrupt()));
     assert!(alone.node.due(&TimerId::Scrub).is_some(), "rounds go on");
     // After a while it is news again.
@@ -260,7 +259,7 @@ fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
     alone.expire();
     alone.noted.clear();
     alone.take(met(1));
-    assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
+    assert!(matches!(alone.noted[..], [Notice::LogRotten { .. }]));
 }
 
 #[test]

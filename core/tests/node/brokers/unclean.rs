@@ -1,16 +1,16 @@
 //! What a follower makes of a leader that lacked records, and was elected all the same.
 
+use highwater_core::api::Request;
 use highwater_core::finding::{Cause, Finding, Kind};
-use highwater_core::live::{Answer, Effect, Request};
 use highwater_core::log::Log;
 use highwater_core::metadata::{RemoteSegment, UploadId};
 use highwater_core::recovery::Recovered;
 use highwater_core::replica::State;
-use highwater_core::wire::live::fetch_request::FetchPartition;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::fetch_request::FetchPartition;
+use highwater_core::wire::generated::{
     PartitionChangeRecord, ReassignmentRecord, RemoteLogRecord, RemoteTopicRecord,
 };
-use highwater_core::{Epoch, Fault, Fetched, LogEvent};
+use highwater_core::{Answer, Effect, Epoch, Fault, Fetched, LogEvent};
 
 use super::*;
 
@@ -361,7 +361,7 @@ fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted
             crate::alone::produce_of(NewRecord::default(), -1, 1000, &[("both", number)]),
         );
         alone.learn_of(Record::PartitionChange(
-            highwater_core::wire::live::PartitionChangeRecord {
+            highwater_core::wire::generated::PartitionChangeRecord {
                 topic_id: alone.node.image().topics["both"].id,
                 partition: number,
                 isr: Some(vec![OTHER.0]),
@@ -377,10 +377,10 @@ fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted
             ..fetched(&alone, number)
         };
         alone.answer_fetch(OTHER, part);
-        let is_quarantine = |output: &highwater_core::live::Effect| {
+        let is_quarantine = |output: &highwater_core::Effect| {
             matches!(
                 output,
-                highwater_core::live::Effect::Segment(
+                highwater_core::Effect::Segment(
                     _,
                     highwater_core::SegmentOp::Refill {
                         overruled: true,
@@ -485,12 +485,14 @@ fn a_log_that_has_diverged_is_kept_when_it_is_moved_away() {
 fn a_new_replica_keeps_its_log_over_a_restart_if_it_is_eligible() {
     for (min_isr, starts_empty) in [("1", true), ("2", false)] {
         let mut alone = three();
-        alone.learn_of(Record::Config(highwater_core::wire::live::ConfigRecord {
-            resource: "both".into(),
-            name: "min.insync.replicas".into(),
-            value: Some(min_isr.into()),
-            ..Default::default()
-        }));
+        alone.learn_of(Record::Config(
+            highwater_core::wire::generated::ConfigRecord {
+                resource: "both".into(),
+                name: "min.insync.replicas".into(),
+                value: Some(min_isr.into()),
+                ..Default::default()
+            },
+        ));
         leads(&mut alone, OTHER.0, false);
         reassign(&mut alone, &[OTHER, BrokerId(3)], true);
         reassign(&mut alone, &[ME, BrokerId(3)], false);
@@ -600,7 +602,7 @@ fn an_unclean_election_explains_a_loss_only_until_the_replica_has_rejoined() {
 fn a_leader_with_less_than_the_winner_of_the_last_unclean_election_is_reported() {
     for (end_offset, later_epochs) in [(1, 0), (2, 0), (1, 1)] {
         let effects = overrule(|alone| {
-            let mut elected = highwater_core::wire::live::ElectedEndRecord::default();
+            let mut elected = highwater_core::wire::generated::ElectedEndRecord::default();
             (elected.topic_id, elected.end_offset) =
                 (alone.node.image().topics["both"].id, end_offset);
             elected.last_epoch = image(alone, 0).unclean_epoch - 1 + later_epochs;

@@ -1,7 +1,7 @@
 //! Listing, deleting and configuring consumer groups.
 
-use highwater_core::wire::live::leave_group_request::MemberIdentity;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::leave_group_request::MemberIdentity;
+use highwater_core::wire::generated::{
     DeleteGroupsRequest, DescribeGroupsRequest, LeaveGroupRequest, ListGroupsRequest,
 };
 
@@ -104,8 +104,7 @@ fn group_configs_override_the_brokers_timeouts_within_its_bounds() {
 
 #[test]
 fn a_listing_fails_while_a_coordinator_is_suspended() {
-    use highwater_core::live::Event;
-    use highwater_core::{Lack, LogEvent};
+    use highwater_core::{Event, Lack, LogEvent};
 
     let alone = &mut coordinator();
     Member::new("a").beat(alone);

@@ -1,10 +1,11 @@
 //! Joining, reconciling, leaving and timing out.
 
 use highwater_core::BrokerId;
-use highwater_core::live::Record;
-use highwater_core::metadata::METADATA_VERSION;
-use highwater_core::wire::live::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::live::{ApiVersionsRequest, CreatePartitionsRequest, FeatureLevelRecord};
+use highwater_core::metadata::{METADATA_VERSION, Record};
+use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
+use highwater_core::wire::generated::{
+    ApiVersionsRequest, CreatePartitionsRequest, FeatureLevelRecord,
+};
 
 use super::*;
 use crate::alone::delete;

@@ -1,10 +1,10 @@
 //! Groups that change their protocol, and classic members of consumer groups.
 
 use bytes::Bytes;
-use highwater_core::wire::live::consumer_protocol_assignment::TopicPartition;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::sync_group_request::SyncGroupRequestAssignment;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::consumer_protocol_assignment::TopicPartition;
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignment;
+use highwater_core::wire::generated::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, HeartbeatRequest, JoinGroupRequest,
     SyncGroupRequest, consumer_protocol_subscription,
 };

@@ -1,13 +1,15 @@
 //! Commits, fetches, deletion and expiry of a consumer group's offsets.
 
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_delete_request::{
+use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::OffsetFetchRequestGroup;
-use highwater_core::wire::live::{OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest};
+use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestGroup;
+use highwater_core::wire::generated::{
+    OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest,
+};
 
 use super::*;
 

@@ -4,11 +4,11 @@ mod admin;
 mod members;
 mod topics;
 
-use highwater_core::wire::live::streams_group_describe_response::DescribedGroup;
-use highwater_core::wire::live::streams_group_heartbeat_request::{
+use highwater_core::wire::generated::streams_group_describe_response::DescribedGroup;
+use highwater_core::wire::generated::streams_group_heartbeat_request::{
     Subtopology, TaskIds, TopicInfo, Topology,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
     streams_group_heartbeat_response,
 };

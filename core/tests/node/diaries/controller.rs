@@ -1,13 +1,13 @@
 //! The active controller, and what becomes of the brokers that it decides for.
 
-use highwater_core::live::{Body, Event, MetaEvent};
+use highwater_core::api::Body;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::broker_heartbeat_request::OfflineTopic;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
+use highwater_core::wire::generated::{
     AllocateProducerIdsRequest, BrokerHeartbeatRequest, BrokerRegistrationRequest,
     ElectLeadersRequest,
 };
-use highwater_core::{BrokerId, Lost, QuorumRole, TimerId};
+use highwater_core::{BrokerId, Event, Lost, MetaEvent, QuorumRole, TimerId};
 
 use super::{Diary, OTHER};
 use crate::alone::{Alone, create};

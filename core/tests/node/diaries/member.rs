@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use highwater_core::live::{Body, Control, Event, MetaEvent, Record, Response};
+use highwater_core::api::{Body, Control, Response};
+use highwater_core::metadata::Record;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::live::alter_partition_response::{PartitionData, TopicData};
-use highwater_core::wire::live::create_topics_response::CreatableTopicResult;
-use highwater_core::wire::live::delete_topics_response::DeletableTopicResult;
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::alter_partition_response::{PartitionData, TopicData};
+use highwater_core::wire::generated::create_topics_response::CreatableTopicResult;
+use highwater_core::wire::generated::delete_topics_response::DeletableTopicResult;
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
     AlterPartitionResponse, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     BrokerRecord, BrokerRegistrationRequest, BrokerRegistrationResponse, CreateTopicsRequest,
@@ -16,7 +17,7 @@ use highwater_core::wire::live::{
     MetadataRequest, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, RemoveTopicRecord,
     TopicRecord,
 };
-use highwater_core::{BrokerId, Lost, QuorumRole, TimerId};
+use highwater_core::{BrokerId, Event, Lost, MetaEvent, QuorumRole, TimerId};
 
 use super::{Diary, ME, OTHER, follow, write};
 use crate::alone::{Alone, create, delete};

@@ -1,6 +1,6 @@
 //! Members of groups: they join, are waited for, and must be heard of.
 
-use highwater_core::wire::live::HeartbeatRequest;
+use highwater_core::wire::generated::HeartbeatRequest;
 
 use super::*;
 use crate::alone::subscription;

@@ -1,8 +1,7 @@
 //! A coordinator reads its log back, and that changes meanwhile.
 
-use highwater_core::Offset;
-use highwater_core::live::Effect;
-use highwater_core::wire::live::ConfigRecord;
+use highwater_core::wire::generated::ConfigRecord;
+use highwater_core::{Effect, Offset};
 
 use super::*;
 

@@ -1,11 +1,11 @@
 //! Membership, and what administrators do to a share group.
 
-use highwater_core::wire::live::alter_share_group_offsets_request::{
+use highwater_core::wire::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
-use highwater_core::wire::live::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::{
     AlterShareGroupOffsetsRequest, ConsumerGroupHeartbeatRequest, CreatePartitionsRequest,
     DeleteGroupsRequest, JoinGroupRequest,
 };

@@ -1,9 +1,9 @@
 //! Sessions, locks and acknowledgements.
 
-use highwater_core::live::{Event, Record};
-use highwater_core::wire::live::share_state_request::ShareStateWrite;
-use highwater_core::wire::live::{ScramCredentialRecord, ShareStateRequest};
-use highwater_core::{ConnId, Lost, Note};
+use highwater_core::metadata::Record;
+use highwater_core::wire::generated::share_state_request::ShareStateWrite;
+use highwater_core::wire::generated::{ScramCredentialRecord, ShareStateRequest};
+use highwater_core::{ConnId, Event, Lost, Notice};
 
 use super::*;
 use crate::alone::delete_below;
@@ -251,7 +251,7 @@ fn deleted_records_are_skipped_with_a_warning() {
     assert_eq!(a.fetch(alone), [(2, 1)]);
     // The held record counts once its member has released it.
     let deleted = alone.noted.iter().filter_map(|note| match note {
-        Note::ShareRecordsDeleted { records, .. } => Some(*records),
+        Notice::ShareRecordsDeleted { records, .. } => Some(*records),
         _ => None,
     });
     assert_eq!(Vec::from_iter(deleted), [1, 1]);

@@ -1,10 +1,10 @@
 //! Dead letters, delays, ordering and routing.
 
-use highwater_core::Note;
+use highwater_core::Notice;
 use highwater_core::records::check_stored;
 use highwater_core::records::read::Records;
-use highwater_core::wire::live::share_state_request::{ShareBlockWrite, ShareStateWrite};
-use highwater_core::wire::live::{ListShareRecordsRequest, ShareStateRequest};
+use highwater_core::wire::generated::share_state_request::{ShareBlockWrite, ShareStateWrite};
+use highwater_core::wire::generated::{ListShareRecordsRequest, ShareStateRequest};
 
 use super::*;
 use crate::alone::{create_with, delete_below};
@@ -51,7 +51,7 @@ fn a_rejected_record_waits_for_its_dead_letter_topic() {
         ),
         (0, 1)
     );
-    assert!(alone.noted.iter().any(|note| matches!(note, Note::DeadLettersFailed { reason, .. } if reason.contains("dlq.t does not exist"))));
+    assert!(alone.noted.iter().any(|note| matches!(note, Notice::DeadLettersFailed { reason, .. } if reason.contains("dlq.t does not exist"))));
     create_dead_letter_topic(alone, &[]);
     wait(alone, 1_000);
     let [(record, headers)] = &dead_letters(alone)[..] else {

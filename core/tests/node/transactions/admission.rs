@@ -1,17 +1,17 @@
 //! Who writes in a transaction that another broker coordinates: that broker's word counts.
 
-use highwater_core::live::{MetaEvent, Record};
-use highwater_core::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
-use highwater_core::wire::live::add_partitions_to_txn_response::{
+use highwater_core::metadata::Record;
+use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
+use highwater_core::wire::generated::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
-use highwater_core::wire::live::txn_offset_commit_request::{
+use highwater_core::wire::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AddPartitionsToTxnResponse, PartitionChangeRecord, TxnOffsetCommitRequest,
 };
-use highwater_core::{CallId, Lost, Peer, QuorumRole};
+use highwater_core::{CallId, Lost, MetaEvent, Peer, QuorumRole};
 
 use super::*;
 

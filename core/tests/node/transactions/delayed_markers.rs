@@ -1,8 +1,7 @@
 //! A WriteTxnMarkers request arrives after its retry, while the next transaction of a producer that keeps its epoch is open.
 
-use highwater_core::Lost;
-use highwater_core::live::Effect;
-use highwater_core::wire::live::WriteTxnMarkersRequest;
+use highwater_core::wire::generated::WriteTxnMarkersRequest;
+use highwater_core::{Effect, Lost};
 
 use super::markers::marked;
 use super::*;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use highwater_core::wire::live::WriteTxnMarkersRequest;
+use highwater_core::wire::generated::WriteTxnMarkersRequest;
 
 use super::markers::marked;
 use super::offsets::{add_group, add_group_request, commit_in};

@@ -1,17 +1,17 @@
 //! How transactions end: by whom their markers are written, and what they end.
 
-use highwater_core::live::Record;
 use highwater_core::log::{Log, txn_index};
+use highwater_core::metadata::Record;
 use highwater_core::recovery::Recovered;
 use highwater_core::wire::Request as _;
-use highwater_core::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
-use highwater_core::wire::live::write_txn_markers_request::{
+use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
+use highwater_core::wire::generated::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
-use highwater_core::wire::live::write_txn_markers_response::{
+use highwater_core::wire::generated::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     PartitionChangeRecord, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 use highwater_core::{CallId, Cut, Lack, LogEvent, Lost, Peer};

@@ -1,20 +1,20 @@
 //! Offsets that a group commits in transactions (KIP-447).
 
 use highwater_core::invariant::retold::Retold;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::offset_commit_request::{
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::offset_delete_request::{
+use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::live::offset_fetch_request::{
+use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
-use highwater_core::wire::live::txn_offset_commit_request::{
+use highwater_core::wire::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     AddOffsetsToTxnRequest, DescribeGroupsRequest, JoinGroupRequest, OffsetCommitRequest,
     OffsetDeleteRequest, OffsetFetchRequest, TxnOffsetCommitRequest,
 };

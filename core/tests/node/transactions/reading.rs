@@ -1,8 +1,10 @@
 //! What is read of transactions.
 
 use highwater_core::log::{Aborted, txn_index};
-use highwater_core::wire::live::ListOffsetsRequest;
-use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_core::wire::generated::ListOffsetsRequest;
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
 use highwater_core::{LogEvent, SegmentId};
 
 use super::*;

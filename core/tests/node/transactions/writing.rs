@@ -1,7 +1,7 @@
 //! Who may write in a transaction, and in which.
 
 use highwater_core::replica::Admissions;
-use highwater_core::wire::live::ListTransactionsRequest;
+use highwater_core::wire::generated::ListTransactionsRequest;
 
 use super::*;
 

@@ -30,6 +30,20 @@ pub struct BrokerHeartbeatRequest {
     pub max_metadata_version: i16,
     /// Versions 0+, tag 9003. Highwater's own.
     pub electable_logs: Vec<ElectableLog>,
+    /// Versions 0+, tag 9004. Highwater's own.
+    pub proposed_store_id: Uuid,
+    /// Versions 0+, tag 9005. Highwater's own.
+    pub leaderless_logs: Vec<LeaderlessLog>,
+    /// Versions 0+, tag 9006. Highwater's own.
+    pub corrupt_logs: Vec<CorruptLog>,
+    /// Versions 0+, tag 9007. Highwater's own.
+    pub last_copies: Vec<LastCopy>,
+    /// Versions 0+, tag 9008. Highwater's own.
+    pub bookmark: i64,
+    /// Versions 0+, tag 9009. Highwater's own.
+    pub has_later_metadata: bool,
+    /// Versions 0+, tag 9010. Highwater's own.
+    pub has_no_later_metadata: bool,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -45,6 +59,13 @@ impl Default for BrokerHeartbeatRequest {
             offline_logs: Vec::new(),
             max_metadata_version: 1,
             electable_logs: Vec::new(),
+            proposed_store_id: Uuid::ZERO,
+            leaderless_logs: Vec::new(),
+            corrupt_logs: Vec::new(),
+            last_copies: Vec::new(),
+            bookmark: 0,
+            has_later_metadata: false,
+            has_no_later_metadata: false,
         }
     }
 }
@@ -64,6 +85,13 @@ impl Part for BrokerHeartbeatRequest {
             offline_logs: Vec::new(),
             max_metadata_version: 1,
             electable_logs: Vec::new(),
+            proposed_store_id: Uuid::ZERO,
+            leaderless_logs: Vec::new(),
+            corrupt_logs: Vec::new(),
+            last_copies: Vec::new(),
+            bookmark: 0,
+            has_later_metadata: false,
+            has_no_later_metadata: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -73,6 +101,13 @@ impl Part for BrokerHeartbeatRequest {
                 9001 => it.offline_logs = r.array(true, v)?,
                 9002 => it.max_metadata_version = r.i16()?,
                 9003 => it.electable_logs = r.array(true, v)?,
+                9004 => it.proposed_store_id = r.uuid()?,
+                9005 => it.leaderless_logs = r.array(true, v)?,
+                9006 => it.corrupt_logs = r.array(true, v)?,
+                9007 => it.last_copies = r.array(true, v)?,
+                9008 => it.bookmark = r.i64()?,
+                9009 => it.has_later_metadata = r.bool()?,
+                9010 => it.has_no_later_metadata = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -123,6 +158,41 @@ impl Part for BrokerHeartbeatRequest {
         if !self.electable_logs.is_empty() {
             let tag = w.open_tag(&tags, 9003);
             w.array(true, v, &self.electable_logs)?;
+            w.close_tag(tag)?;
+        }
+        if self.proposed_store_id != Uuid::ZERO {
+            let tag = w.open_tag(&tags, 9004);
+            w.uuid(self.proposed_store_id);
+            w.close_tag(tag)?;
+        }
+        if !self.leaderless_logs.is_empty() {
+            let tag = w.open_tag(&tags, 9005);
+            w.array(true, v, &self.leaderless_logs)?;
+            w.close_tag(tag)?;
+        }
+        if !self.corrupt_logs.is_empty() {
+            let tag = w.open_tag(&tags, 9006);
+            w.array(true, v, &self.corrupt_logs)?;
+            w.close_tag(tag)?;
+        }
+        if !self.last_copies.is_empty() {
+            let tag = w.open_tag(&tags, 9007);
+            w.array(true, v, &self.last_copies)?;
+            w.close_tag(tag)?;
+        }
+        if self.bookmark != 0 {
+            let tag = w.open_tag(&tags, 9008);
+            w.i64(self.bookmark);
+            w.close_tag(tag)?;
+        }
+        if self.has_later_metadata {
+            let tag = w.open_tag(&tags, 9009);
+            w.bool(self.has_later_metadata);
+            w.close_tag(tag)?;
+        }
+        if self.has_no_later_metadata {
+            let tag = w.open_tag(&tags, 9010);
+            w.bool(self.has_no_later_metadata);
             w.close_tag(tag)?;
         }
         Ok(())
@@ -186,6 +256,146 @@ impl Part for ElectableLog {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.i32(self.partition_epoch);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `LeaderlessLog` of `BrokerHeartbeatRequest`, versions 0-2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct LeaderlessLog {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub leader_epoch: i32,
+    /// Versions 0+.
+    pub last_epoch: i32,
+    /// Versions 0+.
+    pub end_offset: i64,
+    /// Versions 0+, tag 0.
+    pub high_watermark: i64,
+    /// Versions 0+, tag 1.
+    pub start_offset: i64,
+    /// Versions 0+, tag 2.
+    pub is_stored: bool,
+    /// Versions 0+, tag 3.
+    pub was_compacted: bool,
+}
+
+impl Part for LeaderlessLog {
+    const LEAST: usize = 37;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let mut it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            leader_epoch: r.i32()?,
+            last_epoch: r.i32()?,
+            end_offset: r.i64()?,
+            high_watermark: 0,
+            start_offset: 0,
+            is_stored: false,
+            was_compacted: false,
+        };
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.high_watermark = r.i64()?,
+                1 => it.start_offset = r.i64()?,
+                2 => it.is_stored = r.bool()?,
+                3 => it.was_compacted = r.bool()?,
+                _ => r.skip_tag(),
+            }
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i32(self.leader_epoch);
+        w.i32(self.last_epoch);
+        w.i64(self.end_offset);
+        let tags = w.open_tags();
+        if self.high_watermark != 0 {
+            let tag = w.open_tag(&tags, 0);
+            w.i64(self.high_watermark);
+            w.close_tag(tag)?;
+        }
+        if self.start_offset != 0 {
+            let tag = w.open_tag(&tags, 1);
+            w.i64(self.start_offset);
+            w.close_tag(tag)?;
+        }
+        if self.is_stored {
+            let tag = w.open_tag(&tags, 2);
+            w.bool(self.is_stored);
+            w.close_tag(tag)?;
+        }
+        if self.was_compacted {
+            let tag = w.open_tag(&tags, 3);
+            w.bool(self.was_compacted);
+            w.close_tag(tag)?;
+        }
+        Ok(())
+    }
+}
+
+/// `CorruptLog` of `BrokerHeartbeatRequest`, versions 0-2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct CorruptLog {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+}
+
+impl Part for CorruptLog {
+    const LEAST: usize = 21;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `LastCopy` of `BrokerHeartbeatRequest`, versions 0-2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct LastCopy {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+}
+
+impl Part for LastCopy {
+    const LEAST: usize = 21;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
         w.no_tags();
         Ok(())
     }

@@ -2,6 +2,8 @@
 //!
 //! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
+use alloc::vec::Vec;
+
 use crate::{Message, Part, Reader, WireError, Writer};
 
 /// `BrokerHeartbeatResponse`, api key 63, versions 0-2, flexible 0+.
@@ -19,6 +21,12 @@ pub struct BrokerHeartbeatResponse {
     pub should_shut_down: bool,
     /// Versions 0+, tag 9001, default -1. Highwater's own.
     pub metadata_offset: i64,
+    /// Versions 0+, tag 9002. Highwater's own.
+    pub went_back_nodes: Vec<i32>,
+    /// Versions 0+, tag 9003. Highwater's own.
+    pub foreign_nodes: Vec<i32>,
+    /// Versions 0+, tag 9004. Highwater's own.
+    pub later_metadata_nodes: Vec<i32>,
 }
 
 impl Default for BrokerHeartbeatResponse {
@@ -30,6 +38,9 @@ impl Default for BrokerHeartbeatResponse {
             is_fenced: true,
             should_shut_down: false,
             metadata_offset: -1,
+            went_back_nodes: Vec::new(),
+            foreign_nodes: Vec::new(),
+            later_metadata_nodes: Vec::new(),
         }
     }
 }
@@ -37,7 +48,7 @@ impl Default for BrokerHeartbeatResponse {
 impl Part for BrokerHeartbeatResponse {
     const LEAST: usize = 10;
 
-    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
         let mut it = Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
@@ -45,18 +56,24 @@ impl Part for BrokerHeartbeatResponse {
             is_fenced: r.bool()?,
             should_shut_down: r.bool()?,
             metadata_offset: -1,
+            went_back_nodes: Vec::new(),
+            foreign_nodes: Vec::new(),
+            later_metadata_nodes: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 9001 => it.metadata_offset = r.i64()?,
+                9002 => it.went_back_nodes = r.array(true, v)?,
+                9003 => it.foreign_nodes = r.array(true, v)?,
+                9004 => it.later_metadata_nodes = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
         Ok(it)
     }
 
-    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.bool(self.is_caught_up);
@@ -66,6 +83,21 @@ impl Part for BrokerHeartbeatResponse {
         if self.metadata_offset != -1 {
             let tag = w.open_tag(&tags, 9001);
             w.i64(self.metadata_offset);
+            w.close_tag(tag)?;
+        }
+        if !self.went_back_nodes.is_empty() {
+            let tag = w.open_tag(&tags, 9002);
+            w.array(true, v, &self.went_back_nodes)?;
+            w.close_tag(tag)?;
+        }
+        if !self.foreign_nodes.is_empty() {
+            let tag = w.open_tag(&tags, 9003);
+            w.array(true, v, &self.foreign_nodes)?;
+            w.close_tag(tag)?;
+        }
+        if !self.later_metadata_nodes.is_empty() {
+            let tag = w.open_tag(&tags, 9004);
+            w.array(true, v, &self.later_metadata_nodes)?;
             w.close_tag(tag)?;
         }
         Ok(())

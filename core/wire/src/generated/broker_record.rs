@@ -23,6 +23,10 @@ pub struct BrokerRecord {
     pub fenced: bool,
     /// Versions 0+, tag 0, default 1.
     pub min_insync_replicas: i32,
+    /// Versions 0+, tag 1.
+    pub clean_start: bool,
+    /// Versions 0+, tag 2.
+    pub old_copy: bool,
 }
 
 impl Default for BrokerRecord {
@@ -35,6 +39,8 @@ impl Default for BrokerRecord {
             rack: None,
             fenced: false,
             min_insync_replicas: 1,
+            clean_start: false,
+            old_copy: false,
         }
     }
 }
@@ -51,11 +57,15 @@ impl Part for BrokerRecord {
             rack: r.opt_string(true)?,
             fenced: r.bool()?,
             min_insync_replicas: 1,
+            clean_start: false,
+            old_copy: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 0 => it.min_insync_replicas = r.i32()?,
+                1 => it.clean_start = r.bool()?,
+                2 => it.old_copy = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -73,6 +83,16 @@ impl Part for BrokerRecord {
         if self.min_insync_replicas != 1 {
             let tag = w.open_tag(&tags, 0);
             w.i32(self.min_insync_replicas);
+            w.close_tag(tag)?;
+        }
+        if self.clean_start {
+            let tag = w.open_tag(&tags, 1);
+            w.bool(self.clean_start);
+            w.close_tag(tag)?;
+        }
+        if self.old_copy {
+            let tag = w.open_tag(&tags, 2);
+            w.bool(self.old_copy);
             w.close_tag(tag)?;
         }
         Ok(())

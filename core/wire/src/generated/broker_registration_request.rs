@@ -30,6 +30,10 @@ pub struct BrokerRegistrationRequest {
     pub previous_broker_epoch: i64,
     /// Versions 0+, tag 9001, default 1. Highwater's own.
     pub min_insync_replicas: i32,
+    /// Versions 0+, tag 9002. Highwater's own.
+    pub previous_incarnations: Vec<Uuid>,
+    /// Versions 0+, tag 9003. Highwater's own.
+    pub bookmarks: Vec<Str>,
 }
 
 impl Default for BrokerRegistrationRequest {
@@ -45,6 +49,8 @@ impl Default for BrokerRegistrationRequest {
             log_dirs: Vec::new(),
             previous_broker_epoch: -1,
             min_insync_replicas: 1,
+            previous_incarnations: Vec::new(),
+            bookmarks: Vec::new(),
         }
     }
 }
@@ -68,11 +74,15 @@ impl Part for BrokerRegistrationRequest {
             },
             previous_broker_epoch: if v >= 3 { r.i64()? } else { -1 },
             min_insync_replicas: 1,
+            previous_incarnations: Vec::new(),
+            bookmarks: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 9001 => it.min_insync_replicas = r.i32()?,
+                9002 => it.previous_incarnations = r.array(true, v)?,
+                9003 => it.bookmarks = r.strings(true)?,
                 _ => r.skip_tag(),
             }
         }
@@ -105,6 +115,16 @@ impl Part for BrokerRegistrationRequest {
         if self.min_insync_replicas != 1 {
             let tag = w.open_tag(&tags, 9001);
             w.i32(self.min_insync_replicas);
+            w.close_tag(tag)?;
+        }
+        if !self.previous_incarnations.is_empty() {
+            let tag = w.open_tag(&tags, 9002);
+            w.array(true, v, &self.previous_incarnations)?;
+            w.close_tag(tag)?;
+        }
+        if !self.bookmarks.is_empty() {
+            let tag = w.open_tag(&tags, 9003);
+            w.strings(true, &self.bookmarks)?;
             w.close_tag(tag)?;
         }
         Ok(())

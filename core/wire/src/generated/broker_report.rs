@@ -8,7 +8,6 @@ use crate::{Message, Part, Reader, Uuid, WireError, Writer};
 
 /// `BrokerReport`, version 0, flexible 0+.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct BrokerReport {
     /// Versions 0+.
     pub store_id: Uuid,
@@ -38,7 +37,6 @@ impl Part for BrokerReport {
 
 /// `ReportedLog` of `BrokerReport`, version 0.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct ReportedLog {
     /// Versions 0+.
     pub topic_id: Uuid,

@@ -2,29 +2,43 @@
 //!
 //! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
-use crate::{Message, Part, Reader, Uuid, WireError, Writer};
+use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `ClusterRecord`, record key 0, version 0, flexible 0+.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct ClusterRecord {
     /// Versions 0+.
     pub cluster_id: Uuid,
+    /// Versions 0+, nullable, tag 0, default null.
+    pub configured_id: Option<Str>,
 }
 
 impl Part for ClusterRecord {
     const LEAST: usize = 17;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             cluster_id: r.uuid()?,
+            configured_id: None,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.configured_id = r.opt_string(true)?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.uuid(self.cluster_id);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.configured_id.is_some() {
+            let tag = w.open_tag(&tags, 0);
+            w.opt_string(true, self.configured_id.as_ref())?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

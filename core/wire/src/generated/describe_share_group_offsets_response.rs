@@ -130,6 +130,8 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub redeliveries: i64,
     /// Versions 1+, tag 9005, default -1, ignorable. Highwater's own.
     pub dead_letters: i64,
+    /// Versions 1+, tag 9006, default -1, ignorable. Highwater's own.
+    pub read_beyond_end_to: i64,
 }
 
 impl Default for DescribeShareGroupOffsetsResponsePartition {
@@ -146,6 +148,7 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
             pending_dead_letters: -1,
             redeliveries: -1,
             dead_letters: -1,
+            read_beyond_end_to: -1,
         }
     }
 }
@@ -166,6 +169,7 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
             pending_dead_letters: -1,
             redeliveries: -1,
             dead_letters: -1,
+            read_beyond_end_to: -1,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -175,6 +179,7 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
                 9003 if v >= 1 => it.pending_dead_letters = r.i64()?,
                 9004 if v >= 1 => it.redeliveries = r.i64()?,
                 9005 if v >= 1 => it.dead_letters = r.i64()?,
+                9006 if v >= 1 => it.read_beyond_end_to = r.i64()?,
                 _ => r.skip_tag(),
             }
         }
@@ -214,6 +219,11 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
         if v >= 1 && self.dead_letters != -1 {
             let tag = w.open_tag(&tags, 9005);
             w.i64(self.dead_letters);
+            w.close_tag(tag)?;
+        }
+        if v >= 1 && self.read_beyond_end_to != -1 {
+            let tag = w.open_tag(&tags, 9006);
+            w.i64(self.read_beyond_end_to);
             w.close_tag(tag)?;
         }
         Ok(())

@@ -8,7 +8,6 @@ use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `ImageExtension`, version 0, flexible 0+.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct ImageExtension {
     /// Versions 0+, nullable, default null.
     pub public_cluster_id: Option<Str>,
@@ -24,6 +23,24 @@ pub struct ImageExtension {
     pub recovering: Vec<ExtensionRecovering>,
     /// Versions 0+, tag 0.
     pub last_known_elr: Vec<ExtensionLastKnownElr>,
+    /// Versions 0+, tag 1.
+    pub elected_ends: Vec<ExtensionElectedEnd>,
+    /// Versions 0+, tag 2.
+    pub lost_directories: Vec<ExtensionLostDirectory>,
+    /// Versions 0+, tag 3.
+    pub former_logs: Vec<ExtensionFormerLog>,
+    /// Versions 0+, tag 4.
+    pub bookmarks: Vec<ExtensionBookmark>,
+    /// Versions 0+, tag 5.
+    pub former_cluster_id: Uuid,
+    /// Versions 0+, tag 6.
+    pub former_index: i64,
+    /// Versions 0+, tag 7.
+    pub former_commands: Vec<ExtensionFormerCommand>,
+    /// Versions 0+, tag 9.
+    pub later_metadata_nodes: Vec<i32>,
+    /// Versions 0+, tag 10.
+    pub former_configs_crc: i32,
 }
 
 impl Part for ImageExtension {
@@ -38,11 +55,29 @@ impl Part for ImageExtension {
             inherited: r.array(true, v)?,
             recovering: r.array(true, v)?,
             last_known_elr: Vec::new(),
+            elected_ends: Vec::new(),
+            lost_directories: Vec::new(),
+            former_logs: Vec::new(),
+            bookmarks: Vec::new(),
+            former_cluster_id: Uuid::ZERO,
+            former_index: 0,
+            former_commands: Vec::new(),
+            later_metadata_nodes: Vec::new(),
+            former_configs_crc: 0,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 0 => it.last_known_elr = r.array(true, v)?,
+                1 => it.elected_ends = r.array(true, v)?,
+                2 => it.lost_directories = r.array(true, v)?,
+                3 => it.former_logs = r.array(true, v)?,
+                4 => it.bookmarks = r.array(true, v)?,
+                5 => it.former_cluster_id = r.uuid()?,
+                6 => it.former_index = r.i64()?,
+                7 => it.former_commands = r.array(true, v)?,
+                9 => it.later_metadata_nodes = r.array(true, v)?,
+                10 => it.former_configs_crc = r.i32()?,
                 _ => r.skip_tag(),
             }
         }
@@ -62,13 +97,57 @@ impl Part for ImageExtension {
             w.array(true, v, &self.last_known_elr)?;
             w.close_tag(tag)?;
         }
+        if !self.elected_ends.is_empty() {
+            let tag = w.open_tag(&tags, 1);
+            w.array(true, v, &self.elected_ends)?;
+            w.close_tag(tag)?;
+        }
+        if !self.lost_directories.is_empty() {
+            let tag = w.open_tag(&tags, 2);
+            w.array(true, v, &self.lost_directories)?;
+            w.close_tag(tag)?;
+        }
+        if !self.former_logs.is_empty() {
+            let tag = w.open_tag(&tags, 3);
+            w.array(true, v, &self.former_logs)?;
+            w.close_tag(tag)?;
+        }
+        if !self.bookmarks.is_empty() {
+            let tag = w.open_tag(&tags, 4);
+            w.array(true, v, &self.bookmarks)?;
+            w.close_tag(tag)?;
+        }
+        if self.former_cluster_id != Uuid::ZERO {
+            let tag = w.open_tag(&tags, 5);
+            w.uuid(self.former_cluster_id);
+            w.close_tag(tag)?;
+        }
+        if self.former_index != 0 {
+            let tag = w.open_tag(&tags, 6);
+            w.i64(self.former_index);
+            w.close_tag(tag)?;
+        }
+        if !self.former_commands.is_empty() {
+            let tag = w.open_tag(&tags, 7);
+            w.array(true, v, &self.former_commands)?;
+            w.close_tag(tag)?;
+        }
+        if !self.later_metadata_nodes.is_empty() {
+            let tag = w.open_tag(&tags, 9);
+            w.array(true, v, &self.later_metadata_nodes)?;
+            w.close_tag(tag)?;
+        }
+        if self.former_configs_crc != 0 {
+            let tag = w.open_tag(&tags, 10);
+            w.i32(self.former_configs_crc);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
 
 /// `ExtensionCommand` of `ImageExtension`, version 0.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct ExtensionCommand {
     /// Versions 0+.
     pub boot: i64,
@@ -98,7 +177,6 @@ impl Part for ExtensionCommand {
 
 /// `ExtensionInherited` of `ImageExtension`, version 0.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct ExtensionInherited {
     /// Versions 0+.
     pub topic_id: Uuid,
@@ -136,7 +214,6 @@ impl Part for ExtensionInherited {
 
 /// `ExtensionRecovering` of `ImageExtension`, version 0.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct ExtensionRecovering {
     /// Versions 0+.
     pub topic_id: Uuid,
@@ -170,7 +247,6 @@ impl Part for ExtensionRecovering {
 
 /// `ExtensionLastKnownElr` of `ImageExtension`, version 0.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct ExtensionLastKnownElr {
     /// Versions 0+.
     pub topic_id: Uuid,
@@ -197,6 +273,189 @@ impl Part for ExtensionLastKnownElr {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.array(true, v, &self.replicas)?;
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionElectedEnd` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ExtensionElectedEnd {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub end_offset: i64,
+    /// Versions 0+.
+    pub last_epoch: i32,
+    /// Versions 0+, tag 0.
+    pub was_compacted: bool,
+}
+
+impl Part for ExtensionElectedEnd {
+    const LEAST: usize = 33;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let mut it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            end_offset: r.i64()?,
+            last_epoch: r.i32()?,
+            was_compacted: false,
+        };
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.was_compacted = r.bool()?,
+                _ => r.skip_tag(),
+            }
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i64(self.end_offset);
+        w.i32(self.last_epoch);
+        let tags = w.open_tags();
+        if self.was_compacted {
+            let tag = w.open_tag(&tags, 0);
+            w.bool(self.was_compacted);
+            w.close_tag(tag)?;
+        }
+        Ok(())
+    }
+}
+
+/// `ExtensionLostDirectory` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ExtensionLostDirectory {
+    /// Versions 0+.
+    pub directory: Uuid,
+    /// Versions 0+.
+    pub incarnation: Uuid,
+}
+
+impl Part for ExtensionLostDirectory {
+    const LEAST: usize = 33;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            directory: r.uuid()?,
+            incarnation: r.uuid()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.directory);
+        w.uuid(self.incarnation);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionFormerLog` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ExtensionFormerLog {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub leader_epoch: i32,
+    /// Versions 0+.
+    pub min_end_offset: i64,
+}
+
+impl Part for ExtensionFormerLog {
+    const LEAST: usize = 33;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            leader_epoch: r.i32()?,
+            min_end_offset: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i32(self.leader_epoch);
+        w.i64(self.min_end_offset);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionBookmark` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ExtensionBookmark {
+    /// Versions 0+.
+    pub broker_id: i32,
+    /// Versions 0+.
+    pub index: i64,
+    /// Versions 0+.
+    pub is_replaced: bool,
+    /// Versions 0+.
+    pub lost_index: i64,
+}
+
+impl Part for ExtensionBookmark {
+    const LEAST: usize = 22;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            broker_id: r.i32()?,
+            index: r.i64()?,
+            is_replaced: r.bool()?,
+            lost_index: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i32(self.broker_id);
+        w.i64(self.index);
+        w.bool(self.is_replaced);
+        w.i64(self.lost_index);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionFormerCommand` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ExtensionFormerCommand {
+    /// Versions 0+.
+    pub boot: i64,
+    /// Versions 0+.
+    pub sequence: i64,
+}
+
+impl Part for ExtensionFormerCommand {
+    const LEAST: usize = 17;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            boot: r.i64()?,
+            sequence: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i64(self.boot);
+        w.i64(self.sequence);
         w.no_tags();
         Ok(())
     }

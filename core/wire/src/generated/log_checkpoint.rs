@@ -31,6 +31,8 @@ pub struct LogCheckpoint {
     pub aborted: Vec<CheckpointAborted>,
     /// Versions 0+, tag 5.
     pub indexed: Vec<CheckpointIndexed>,
+    /// Versions 0+, tag 6.
+    pub outcomes: Vec<CheckpointOutcome>,
 }
 
 impl Part for LogCheckpoint {
@@ -49,6 +51,7 @@ impl Part for LogCheckpoint {
             open: Vec::new(),
             aborted: Vec::new(),
             indexed: Vec::new(),
+            outcomes: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -59,6 +62,7 @@ impl Part for LogCheckpoint {
                 3 => it.open = r.array(true, v)?,
                 4 => it.aborted = r.array(true, v)?,
                 5 => it.indexed = r.array(true, v)?,
+                6 => it.outcomes = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -100,6 +104,11 @@ impl Part for LogCheckpoint {
         if !self.indexed.is_empty() {
             let tag = w.open_tag(&tags, 5);
             w.array(true, v, &self.indexed)?;
+            w.close_tag(tag)?;
+        }
+        if !self.outcomes.is_empty() {
+            let tag = w.open_tag(&tags, 6);
+            w.array(true, v, &self.outcomes)?;
             w.close_tag(tag)?;
         }
         Ok(())
@@ -477,6 +486,39 @@ impl Part for CheckpointIndexed {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
         w.i64(self.last_stable_offset);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `CheckpointOutcome` of `LogCheckpoint`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct CheckpointOutcome {
+    /// Versions 0+.
+    pub producer_id: i64,
+    /// Versions 0+.
+    pub committed: bool,
+    /// Versions 0+.
+    pub next_offset: i64,
+}
+
+impl Part for CheckpointOutcome {
+    const LEAST: usize = 18;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            producer_id: r.i64()?,
+            committed: r.bool()?,
+            next_offset: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i64(self.producer_id);
+        w.bool(self.committed);
+        w.i64(self.next_offset);
         w.no_tags();
         Ok(())
     }

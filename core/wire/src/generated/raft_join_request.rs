@@ -2,6 +2,8 @@
 //!
 //! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
+use bytes::Bytes;
+
 use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `RaftJoinRequest`, version 0, flexible 0+.
@@ -17,20 +19,29 @@ pub struct RaftJoinRequest {
     pub has_log: bool,
     /// Versions 0+.
     pub is_static_voter: bool,
+    /// Versions 0+, tag 0.
+    pub history: Bytes,
 }
 
 impl Part for RaftJoinRequest {
     const LEAST: usize = 21;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             directory: r.uuid()?,
             address: r.string(true)?,
             is_controller: r.bool()?,
             has_log: r.bool()?,
             is_static_voter: r.bool()?,
+            history: Bytes::new(),
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.history = r.bytes(true)?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -40,7 +51,12 @@ impl Part for RaftJoinRequest {
         w.bool(self.is_controller);
         w.bool(self.has_log);
         w.bool(self.is_static_voter);
-        w.no_tags();
+        let tags = w.open_tags();
+        if !self.history.is_empty() {
+            let tag = w.open_tag(&tags, 0);
+            w.bytes(true, &self.history)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
+use bytes::Bytes;
+
 use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `RaftJoinResponse`, version 0, flexible 0+.
@@ -19,6 +21,8 @@ pub struct RaftJoinResponse {
     pub directory: Uuid,
     /// Versions 0+.
     pub address: Str,
+    /// Versions 0+, tag 0.
+    pub history: Bytes,
 }
 
 impl Default for RaftJoinResponse {
@@ -30,6 +34,7 @@ impl Default for RaftJoinResponse {
             node_id: 0,
             directory: Uuid::ZERO,
             address: Str::default(),
+            history: Bytes::new(),
         }
     }
 }
@@ -38,15 +43,22 @@ impl Part for RaftJoinResponse {
     const LEAST: usize = 39;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             result: r.i8()?,
             last_term: r.i64()?,
             last_index: r.i64()?,
             node_id: r.i32()?,
             directory: r.uuid()?,
             address: r.string(true)?,
+            history: Bytes::new(),
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.history = r.bytes(true)?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -57,7 +69,12 @@ impl Part for RaftJoinResponse {
         w.i32(self.node_id);
         w.uuid(self.directory);
         w.string(true, &self.address)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if !self.history.is_empty() {
+            let tag = w.open_tag(&tags, 0);
+            w.bytes(true, &self.history)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -15,6 +15,8 @@ pub struct SharePartitionValue {
     pub token: i64,
     /// Versions 0+.
     pub sequence: i64,
+    /// Versions 0+, tag 0.
+    pub lost_loads: i64,
     /// Versions 0+.
     pub progress: Bytes,
 }
@@ -23,13 +25,20 @@ impl Part for SharePartitionValue {
     const LEAST: usize = 22;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             leader_epoch: r.i32()?,
             token: r.i64()?,
             sequence: r.i64()?,
+            lost_loads: 0,
             progress: r.bytes(true)?,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.lost_loads = r.i64()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -38,7 +47,12 @@ impl Part for SharePartitionValue {
         w.i64(self.token);
         w.i64(self.sequence);
         w.bytes(true, &self.progress)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.lost_loads != 0 {
+            let tag = w.open_tag(&tags, 0);
+            w.i64(self.lost_loads);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

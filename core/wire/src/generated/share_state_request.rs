@@ -50,6 +50,8 @@ pub struct ShareStateWrite {
     pub token: i64,
     /// Versions 0+.
     pub sequence: i64,
+    /// Versions 0+, tag 0.
+    pub lost_loads: i64,
     /// Versions 0+.
     pub progress: Bytes,
     /// Versions 0+.
@@ -60,16 +62,23 @@ impl Part for ShareStateWrite {
     const LEAST: usize = 43;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             leader_epoch: r.i32()?,
             token: r.i64()?,
             sequence: r.i64()?,
+            lost_loads: 0,
             progress: r.bytes(true)?,
             blocks: r.array(true, v)?,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.lost_loads = r.i64()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -81,7 +90,12 @@ impl Part for ShareStateWrite {
         w.i64(self.sequence);
         w.bytes(true, &self.progress)?;
         w.array(true, v, &self.blocks)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.lost_loads != 0 {
+            let tag = w.open_tag(&tags, 0);
+            w.i64(self.lost_loads);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -5,7 +5,7 @@
 use alloc::vec::Vec;
 
 use crate::message::lacking;
-use crate::{Message, Part, Reader, Str, WireError, Writer};
+use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `TransactionLogValue`, coordinator record key 0, versions 0-1, flexible 1+.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -32,6 +32,8 @@ pub struct TransactionLogValue {
     pub transaction_start_timestamp_ms: i64,
     /// Versions 1+, tag 2.
     pub client_transaction_version: i16,
+    /// Versions 1+, tag 9001. Highwater's own.
+    pub commit_markers: Vec<CommitMarker>,
 }
 
 impl Default for TransactionLogValue {
@@ -48,6 +50,7 @@ impl Default for TransactionLogValue {
             transaction_last_update_timestamp_ms: 0,
             transaction_start_timestamp_ms: 0,
             client_transaction_version: 0,
+            commit_markers: Vec::new(),
         }
     }
 }
@@ -69,6 +72,7 @@ impl Part for TransactionLogValue {
             transaction_last_update_timestamp_ms: r.i64()?,
             transaction_start_timestamp_ms: r.i64()?,
             client_transaction_version: 0,
+            commit_markers: Vec::new(),
         };
         if flexible {
             let mut tags = r.tags()?;
@@ -78,6 +82,7 @@ impl Part for TransactionLogValue {
                     1 => it.next_producer_id = r.i64()?,
                     3 => it.next_producer_epoch = r.i16()?,
                     2 => it.client_transaction_version = r.i16()?,
+                    9001 => it.commit_markers = r.array(true, v)?,
                     _ => r.skip_tag(),
                 }
             }
@@ -122,6 +127,13 @@ impl Part for TransactionLogValue {
                 v,
             )?;
         }
+        if v < 1 {
+            lacking(
+                self.commit_markers.is_empty(),
+                "TransactionLogValue.commit_markers",
+                v,
+            )?;
+        }
         if flexible {
             let tags = w.open_tags();
             if self.previous_producer_id != -1 {
@@ -142,6 +154,11 @@ impl Part for TransactionLogValue {
             if self.next_producer_epoch != -1 {
                 let tag = w.open_tag(&tags, 3);
                 w.i16(self.next_producer_epoch);
+                w.close_tag(tag)?;
+            }
+            if !self.commit_markers.is_empty() {
+                let tag = w.open_tag(&tags, 9001);
+                w.array(true, v, &self.commit_markers)?;
                 w.close_tag(tag)?;
             }
         }
@@ -180,6 +197,43 @@ impl Part for PartitionsSchema {
         if flexible {
             w.no_tags();
         }
+        Ok(())
+    }
+}
+
+/// `CommitMarker` of `TransactionLogValue`, version 1.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct CommitMarker {
+    /// Versions 1+.
+    pub topic_id: Uuid,
+    /// Versions 1+.
+    pub partition: i32,
+    /// Versions 1+.
+    pub offset: i64,
+    /// Versions 1+.
+    pub leader_epoch: i32,
+}
+
+impl Part for CommitMarker {
+    const LEAST: usize = 33;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            offset: r.i64()?,
+            leader_epoch: r.i32()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i64(self.offset);
+        w.i32(self.leader_epoch);
+        w.no_tags();
         Ok(())
     }
 }

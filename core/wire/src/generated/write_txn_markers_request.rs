@@ -4,29 +4,72 @@
 
 use alloc::vec::Vec;
 
-use crate::{Message, Part, Reader, Request, Str, WireError, Writer};
+use crate::{Message, Part, Reader, Request, Str, Uuid, WireError, Writer};
 
 /// `WriteTxnMarkersRequest`, api key 27, versions 1-2, flexible 1+.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct WriteTxnMarkersRequest {
     /// Versions 0+.
     pub markers: Vec<WritableTxnMarker>,
+    /// Versions 2+, tag 9001, default -1, ignorable. Highwater's own.
+    pub sender_id: i32,
+    /// Versions 2+, tag 9002, default -1, ignorable. Highwater's own.
+    pub sender_epoch: i64,
+    /// Versions 2+, tag 9003, ignorable. Highwater's own.
+    pub lost_requests: i64,
+}
+
+impl Default for WriteTxnMarkersRequest {
+    fn default() -> Self {
+        Self {
+            markers: Vec::new(),
+            sender_id: -1,
+            sender_epoch: -1,
+            lost_requests: 0,
+        }
+    }
 }
 
 impl Part for WriteTxnMarkersRequest {
     const LEAST: usize = 2;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             markers: r.array(true, v)?,
+            sender_id: -1,
+            sender_epoch: -1,
+            lost_requests: 0,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 if v >= 2 => it.sender_id = r.i32()?,
+                9002 if v >= 2 => it.sender_epoch = r.i64()?,
+                9003 if v >= 2 => it.lost_requests = r.i64()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.array(true, v, &self.markers)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if v >= 2 && self.sender_id != -1 {
+            let tag = w.open_tag(&tags, 9001);
+            w.i32(self.sender_id);
+            w.close_tag(tag)?;
+        }
+        if v >= 2 && self.sender_epoch != -1 {
+            let tag = w.open_tag(&tags, 9002);
+            w.i64(self.sender_epoch);
+            w.close_tag(tag)?;
+        }
+        if v >= 2 && self.lost_requests != 0 {
+            let tag = w.open_tag(&tags, 9003);
+            w.i64(self.lost_requests);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
@@ -85,24 +128,47 @@ pub struct WritableTxnMarkerTopic {
     pub name: Str,
     /// Versions 0+.
     pub partition_indexes: Vec<i32>,
+    /// Versions 2+, tag 9001, ignorable. Highwater's own.
+    pub topic_id: Uuid,
+    /// Versions 2+, tag 9002, ignorable. Highwater's own.
+    pub leader_epochs: Vec<i32>,
 }
 
 impl Part for WritableTxnMarkerTopic {
     const LEAST: usize = 3;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             name: r.string(true)?,
             partition_indexes: r.array(true, v)?,
+            topic_id: Uuid::ZERO,
+            leader_epochs: Vec::new(),
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 if v >= 2 => it.topic_id = r.uuid()?,
+                9002 if v >= 2 => it.leader_epochs = r.array(true, v)?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.string(true, &self.name)?;
         w.array(true, v, &self.partition_indexes)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if v >= 2 && self.topic_id != Uuid::ZERO {
+            let tag = w.open_tag(&tags, 9001);
+            w.uuid(self.topic_id);
+            w.close_tag(tag)?;
+        }
+        if v >= 2 && !self.leader_epochs.is_empty() {
+            let tag = w.open_tag(&tags, 9002);
+            w.array(true, v, &self.leader_epochs)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

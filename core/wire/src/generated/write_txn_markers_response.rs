@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 
-use crate::{Message, Part, Reader, Str, WireError, Writer};
+use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `WriteTxnMarkersResponse`, api key 27, versions 1-2, flexible 1+.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -90,30 +90,74 @@ impl Part for WritableTxnMarkerTopicResult {
 }
 
 /// `WritableTxnMarkerPartitionResult` of `WriteTxnMarkersResponse`, versions 1-2.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct WritableTxnMarkerPartitionResult {
     /// Versions 0+.
     pub partition_index: i32,
     /// Versions 0+.
     pub error_code: i16,
+    /// Versions 1+, tag 9001. Highwater's own.
+    pub topic_id: Uuid,
+    /// Versions 1+, tag 9002, default -1. Highwater's own.
+    pub marker_offset: i64,
+    /// Versions 1+, tag 9003, default -1. Highwater's own.
+    pub leader_epoch: i32,
+}
+
+impl Default for WritableTxnMarkerPartitionResult {
+    fn default() -> Self {
+        Self {
+            partition_index: 0,
+            error_code: 0,
+            topic_id: Uuid::ZERO,
+            marker_offset: -1,
+            leader_epoch: -1,
+        }
+    }
 }
 
 impl Part for WritableTxnMarkerPartitionResult {
     const LEAST: usize = 7;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
+            topic_id: Uuid::ZERO,
+            marker_offset: -1,
+            leader_epoch: -1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 => it.topic_id = r.uuid()?,
+                9002 => it.marker_offset = r.i64()?,
+                9003 => it.leader_epoch = r.i32()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.topic_id != Uuid::ZERO {
+            let tag = w.open_tag(&tags, 9001);
+            w.uuid(self.topic_id);
+            w.close_tag(tag)?;
+        }
+        if self.marker_offset != -1 {
+            let tag = w.open_tag(&tags, 9002);
+            w.i64(self.marker_offset);
+            w.close_tag(tag)?;
+        }
+        if self.leader_epoch != -1 {
+            let tag = w.open_tag(&tags, 9003);
+            w.i32(self.leader_epoch);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! Steps of the model of voter changes.
 
 use highwater_core::{BrokerId, ProposalId, VoterChange};
-use highwater_raft::live::Event;
+use highwater_raft::Event;
 
 use super::{Life, SPREAD, STEP, Voter};
 use crate::quorum::changes::{Action, Step};

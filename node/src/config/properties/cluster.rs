@@ -62,7 +62,7 @@ pub(super) fn settings(
 }
 
 /// Returns the number of brokers that the cluster may be complete with. Only a file that lists this broker among the voters tells it.
-pub(super) fn expected_brokers(settings: &Settings) -> usize {
+fn expected_brokers(settings: &Settings) -> usize {
     let is_listed =
         settings.voters.contains_key(&settings.config.broker.0) || settings.is_standalone();
     if settings.config.is_broker && is_listed {
@@ -336,39 +336,44 @@ fn replication(
         ));
     }
     let brokers = i16::try_from(brokers).unwrap_or(i16::MAX);
-    // Kafka's default of three, as far as there are brokers.
-    to.config.offsets_replication_factor = brokers.min(3);
-    to.config.transactions_replication_factor = brokers.min(3);
-    to.config.transactions_min_insync_replicas = 2;
-    for (key, factor) in [
+    let config = &mut to.config;
+    config.inherits_min_isr = !pairs.contains_key("min.insync.replicas");
+    for (key, factor, is_set) in [
         (
             "default.replication.factor",
-            &mut to.config.replication_factor,
+            &mut config.replication_factor,
+            &mut config.sets_replication_factor,
         ),
         (
             "offsets.topic.replication.factor",
-            &mut to.config.offsets_replication_factor,
+            &mut config.wanted_offsets_factor,
+            &mut config.sets_offsets_factor,
         ),
         (
             "transaction.state.log.replication.factor",
-            &mut to.config.transactions_replication_factor,
+            &mut config.wanted_transactions_factor,
+            &mut config.sets_transactions_factor,
         ),
     ] {
         number(pairs, key, 1..=i64::from(i16::MAX), factor)?;
-        if *factor > brokers {
+        *is_set = pairs.contains_key(key);
+        if *is_set && *factor > brokers {
             warnings.push(format!(
                 "{key}={factor} is greater than the number of voters, which is {brokers}: it needs further brokers"
             ));
         }
     }
-    let least = &mut to.config.transactions_min_insync_replicas;
-    number(pairs, "transaction.state.log.min.isr", POSITIVE, least)?;
-    // What coordinators keep is kept on what brokers there are. Other topics are refused when they are created, as in Kafka.
-    let offsets = &mut to.config.offsets_replication_factor;
-    *offsets = (*offsets).min(brokers);
-    let transactions = &mut to.config.transactions_replication_factor;
-    *transactions = (*transactions).min(brokers);
-    *least = (*least).min((*transactions).into());
+    number(
+        pairs,
+        "transaction.state.log.min.isr",
+        POSITIVE,
+        &mut config.wanted_transactions_min_isr,
+    )?;
+    // Internal topics make do with the brokers that there are. Other topics are rejected when they are created, as in Kafka.
+    config.offsets_replication_factor = config.wanted_offsets_factor.min(brokers);
+    config.transactions_replication_factor = config.wanted_transactions_factor.min(brokers);
+    config.transactions_min_insync_replicas =
+        (config.wanted_transactions_min_isr).min(config.transactions_replication_factor.into());
     Ok(())
 }
 

@@ -209,27 +209,11 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
             .filter_map(|key| Some((key.name, key.value_in_force()?.to_owned()))),
     );
     // A static voter lowers these to the number of voters only for as long as the cluster has no more brokers.
-    let is_lowered = |key: &str, factor: i16| {
-        let setting = config.settings.iter().find(|setting| setting.name == key);
-        let wanted = setting.and_then(|one| {
-            one.value
-                .as_ref()
-                .or(one.default.as_ref())?
-                .trim()
-                .parse()
-                .ok()
-        });
-        super::cluster::expected_brokers(node) == factor as usize && wanted > Some(factor)
-    };
-    let (offsets, transactions) = (
-        "offsets.topic.replication.factor",
-        "transaction.state.log.replication.factor",
-    );
-    if is_lowered(offsets, config.offsets_replication_factor) {
-        values.remove(offsets);
+    if config.wanted_offsets_factor > config.offsets_replication_factor {
+        values.remove("offsets.topic.replication.factor");
     }
-    if is_lowered(transactions, config.transactions_replication_factor) {
-        values.remove(transactions);
+    if config.wanted_transactions_factor > config.transactions_replication_factor {
+        values.remove("transaction.state.log.replication.factor");
         values.remove("transaction.state.log.min.isr");
     }
     let mut settings = config.settings.clone();

@@ -4,7 +4,7 @@ use highwater_core::Config;
 use highwater_core::records::Compression;
 use highwater_core::replica::LOG_APPEND_TIME;
 
-use super::values::{NATURAL, POSITIVE, boolean, number};
+use super::values::{NATURAL, POSITIVE, boolean, number, optional};
 use super::{Pairs, error};
 use crate::config::settings::SettingsError;
 
@@ -115,13 +115,12 @@ pub(super) fn settings(
         }
         to.compression_type.clone_from(kind);
     }
-    // The core reads the levels from `Config::settings`. Only their ranges are checked here.
-    for (key, levels) in [
-        ("compression.gzip.level", -1..=9),
-        ("compression.lz4.level", 1..=17),
-        ("compression.zstd.level", -131_072..=22),
+    for (key, levels, into) in [
+        ("compression.gzip.level", -1..=9, &mut to.gzip_level),
+        ("compression.lz4.level", 1..=17, &mut to.lz4_level),
+        ("compression.zstd.level", -131_072..=22, &mut to.zstd_level),
     ] {
-        number(pairs, key, levels, &mut 0)?;
+        optional(pairs, key, levels, into)?;
     }
     compaction(pairs, to)?;
     if let Some(policy) = pairs.get("log.cleanup.policy") {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use highwater_security::Keys;
 use highwater_security::tls::{Role, Tls};
 
-use super::values::{POSITIVE, boolean, number};
+use super::values::{POSITIVE, boolean, number, optional};
 use super::{Pairs, error};
 use crate::config::settings::{Settings, SettingsError};
 
@@ -59,6 +59,7 @@ pub(super) fn settings(
     }
     let config = &mut to.config;
     config.has_remote_storage = has_url;
+    config.has_turned_store_off = pairs.get(URL).is_some_and(String::is_empty);
     let mut interval_ms = i64::from(config.remote_task_interval_ms);
     number(
         pairs,
@@ -80,15 +81,22 @@ pub(super) fn settings(
     ] {
         number(pairs, key, POSITIVE, into)?;
     }
-    // The core reads these from `Config::settings`. Only their ranges are checked here.
-    for (key, min) in [
-        ("log.local.retention.bytes", -2),
-        ("log.local.retention.ms", -2),
-        ("log.remote.copy.lag.bytes", -1),
-        ("log.remote.copy.lag.ms", -1),
-        ("remote.log.delete.delay.ms", 0),
+    for (key, min, into) in [
+        (
+            "log.local.retention.bytes",
+            -2,
+            &mut config.local_retention_bytes,
+        ),
+        ("log.local.retention.ms", -2, &mut config.local_retention_ms),
+        ("log.remote.copy.lag.bytes", -1, &mut config.copy_lag_bytes),
+        ("log.remote.copy.lag.ms", -1, &mut config.copy_lag_ms),
     ] {
-        number(pairs, key, min..=i64::MAX, &mut 0i64)?;
+        optional(pairs, key, min..=i64::MAX, into)?;
     }
-    Ok(())
+    number(
+        pairs,
+        "remote.log.delete.delay.ms",
+        0..=i64::MAX,
+        &mut config.remote_delete_delay_ms,
+    )
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use highwater_core::wire::live::ShareProgress;
+use highwater_core::wire::generated::ShareProgress;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
 

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use highwater_core::live::{Body, Request};
+use highwater_core::api::{Body, Request};
 use highwater_core::security::{Quota, QuotaKind};
 
 use super::Entrance;

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use futures_channel::mpsc::UnboundedReceiver;
 use highwater_core::ConnId;
-use highwater_core::api::Origin;
-use highwater_core::live::Response;
+use highwater_core::api::{Origin, Response};
 
 use super::{Entrance, Pending};
 use crate::network::Event;

@@ -6,14 +6,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_channel::mpsc::UnboundedSender;
-use highwater_core::api::{Client, Origin};
-use highwater_core::live::{Body, api_versions};
+use highwater_core::api::{Body, Client, Origin, api_versions};
 use highwater_core::security::{CLUSTER_NAME, Forwarder, Identity, Operation, Resource};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     ForwardedRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
 };
 use highwater_core::wire::{Message, Reader, Request as _, Str, WireError, frame};
-use highwater_core::{BrokerId, ConnId, Note, ReqId, live, mutant};
+use highwater_core::{BrokerId, ConnId, Notice, ReqId, api, mutant};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::idle::Idle;
@@ -246,7 +245,7 @@ impl Requests<'_> {
             correlation_id: header.correlation_id,
             throttle_time_ms: 0,
         };
-        let known = live::served(asked.key, origin).is_some_and(|api| asked.version <= api.max);
+        let known = api::served(asked.key, origin).is_some_and(|api| asked.version <= api.max);
         if asked.key == API_VERSIONS && !known {
             asked.version = 0;
             let answer = Answer::Body(api_versions::unsupported());
@@ -336,7 +335,7 @@ impl Requests<'_> {
                 (self.entrance.policy).with_access(self.session.identity(), &self.host, |access| {
                     access.denial(Operation::ClusterAction, Resource::Cluster, CLUSTER_NAME)
                 });
-            let note = Note::AccessDenied {
+            let note = Notice::AccessDenied {
                 api: RaftFrameRequest::API_KEY,
                 denial,
             };
@@ -362,9 +361,9 @@ fn decode(
     client: Client,
     body: Bytes,
     is_node: bool,
-) -> Result<live::Request, WireError> {
+) -> Result<api::Request, WireError> {
     if asked.key != ForwardedRequest::API_KEY {
-        return live::decode_from(asked.key, asked.version, client, body, is_node);
+        return api::decode_from(asked.key, asked.version, client, body, is_node);
     }
     let budget = body.len() + 4096;
     let inner = ForwardedRequest::decode(&mut Reader::new(body, budget), asked.version)?;
@@ -384,7 +383,7 @@ fn decode(
         identity,
         ..client
     };
-    let request = live::decode_from(asked.key, asked.version, client, inner.body, is_node)?;
+    let request = api::decode_from(asked.key, asked.version, client, inner.body, is_node)?;
     let is_for_controller = matches!(request.body, Body::Control(_));
     is_for_controller
         .then_some(request)
@@ -403,7 +402,7 @@ fn head(frame: Bytes, origin: Origin) -> io::Result<(RequestHeader, Bytes)> {
     let version = i16::from_be_bytes([start[2], start[3]]);
     let is_internal = origin == Origin::Broker
         && matches!(key, RaftFrameRequest::API_KEY | ForwardedRequest::API_KEY);
-    if !is_internal && live::served(key, origin).is_none() {
+    if !is_internal && api::served(key, origin).is_none() {
         return Err(invalid(&format!("API key {key} is not supported")));
     }
     let len = frame.len();

@@ -2,7 +2,7 @@ use highwater_core::SegmentId;
 use highwater_core::log::ReadPlan;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Reader;
-use highwater_core::wire::live::FetchResponse;
+use highwater_core::wire::generated::FetchResponse;
 
 use super::*;
 use crate::io::disk::{self, File, Open};

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use highwater_core::ErrorCode;
-use highwater_core::live::{Body, Control, Request};
+use highwater_core::api::{Body, Control, Request};
 use highwater_core::metadata::ResourceType;
 use highwater_core::security::{Operation, Pattern, Permission, Resource, ScramMechanism};
 use highwater_core::wire::{Str, Uuid};

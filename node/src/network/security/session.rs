@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::ErrorCode;
-use highwater_core::live::{Body, Response};
+use highwater_core::api::{Body, Response};
 use highwater_core::security::Identity;
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     ApiVersionsRequest, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse,
 };

@@ -1,6 +1,6 @@
 //! How soon, and how often, other brokers are tried. Time is simulated.
 
-use highwater_core::wire::live::FetchRequest;
+use highwater_core::wire::generated::FetchRequest;
 
 use super::*;
 use crate::runtime::time::within;

@@ -32,7 +32,7 @@ pub(super) fn has_tiered_topic(image: &Image) -> bool {
 /// Returns the cluster's object store, if one is set. Even without a tiered topic, it may know of an earlier recovery.
 pub(super) async fn find_store(settings: &Settings, image: &Image) -> io::Result<Option<Store>> {
     if !settings.config.has_remote_storage {
-        if has_tiered_topic(image) && !settings.config.has_turned_store_off() {
+        if has_tiered_topic(image) && !settings.config.has_turned_store_off {
             refuse(&format!(
                 "the metadata has tiered topics: set remote.log.storage.url as on the brokers; {WITHOUT_STORE}"
             ))?;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Unlisted};
-use highwater_core::wire::live::FetchResponse;
-use highwater_core::wire::live::fetch_response::PartitionData;
+use highwater_core::wire::generated::FetchResponse;
+use highwater_core::wire::generated::fetch_response::PartitionData;
 use highwater_core::wire::{Message, Reader, Records};
 use highwater_core::{ErrorCode, ReadId, recovery};
 

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use highwater_core::live::FetchReply;
+use highwater_core::api::FetchReply;
 use highwater_core::log::{Log, ReadPlan, Roll, Rules};
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::records::{Batch, Marker};
 use highwater_core::recovery::{self, Recovered};
-use highwater_core::wire::live::FetchResponse;
-use highwater_core::wire::live::fetch_response::{FetchableTopicResponse, PartitionData};
+use highwater_core::wire::generated::FetchResponse;
+use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use highwater_core::wire::{Records, Uuid};
 use highwater_core::{Cut, Wall};
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::{FindCoordinatorRequest, JoinGroupRequest, MetadataRequest};
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::{FindCoordinatorRequest, JoinGroupRequest, MetadataRequest};
 use highwater_node_sim::Settings;
 use madsim::time::{Instant, sleep};
 

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::live::create_topics_request::CreatableTopic;
-use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::live::metadata_response::MetadataResponsePartition;
-use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::metadata_response::MetadataResponsePartition;
+use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::generated::{
     CreateTopicsRequest, ElectLeadersRequest, FetchRequest, MetadataRequest, ProduceRequest,
     RequestHeader, ResponseHeader,
 };

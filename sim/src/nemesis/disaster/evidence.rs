@@ -251,9 +251,8 @@ fn numbers_in(bytes: &[u8]) -> Vec<u64> {
 
 #[cfg(test)]
 mod tests {
-    use highwater_core::live::{Command, Record};
-    use highwater_core::metadata::{RemoteSegment, UploadId};
-    use highwater_core::wire::live::{
+    use highwater_core::metadata::{Command, Record, RemoteSegment, UploadId};
+    use highwater_core::wire::generated::{
         ClusterRecord, PartitionRecord, RemoteTopicRecord, TopicRecord,
     };
     use highwater_core::{BrokerId, MetaIndex, ProposalId};

@@ -1,7 +1,7 @@
 //! Checks that a confirmed acknowledgement is in the coordinator's state, without waiting for another leader to load it.
 
 use highwater_core::Offset;
-use highwater_core::wire::live::ListShareRecordsRequest;
+use highwater_core::wire::generated::ListShareRecordsRequest;
 use highwater_io_sim::clock;
 
 use super::GROUP;

@@ -91,7 +91,13 @@ fn no_released_schema_version_has_changed() {
     };
     let files = entries(&package.join("tests/released")).flat_map(|format| entries(&format));
     let released: Vec<Message> = files
-        .flat_map(|file| notation::parse(&fs::read_to_string(file).unwrap()).unwrap())
+        // The attribute concerned only the Rust types of those releases.
+        .map(|file| {
+            fs::read_to_string(file)
+                .unwrap()
+                .replace(", extensible", "")
+        })
+        .flat_map(|text| notation::parse(&text).unwrap())
         .collect();
     assert!(!released.is_empty());
     let changed: Vec<String> = released

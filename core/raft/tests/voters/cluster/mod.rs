@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::live::{Command, MetaEvent, Record};
-use highwater_core::metadata::Image;
-use highwater_core::wire::live::ProducerIdsRecord;
-use highwater_core::{BrokerId, MetaIndex, Outcome, ProposalId, QuorumRole, Time};
-use highwater_raft::live::{Effect, Event as RaftEvent};
-use highwater_raft::{Newcomer, RaftConfig, RaftPeer, StoreFailed, Ticket};
+use highwater_core::metadata::{Command, Image, Record};
+use highwater_core::wire::generated::ProducerIdsRecord;
+use highwater_core::{BrokerId, MetaEvent, MetaIndex, Outcome, ProposalId, QuorumRole, Time};
+use highwater_raft::{
+    Effect, Event as RaftEvent, Newcomer, RaftConfig, RaftPeer, StoreFailed, Ticket,
+};
 
 pub(crate) use disk::Disk;
 

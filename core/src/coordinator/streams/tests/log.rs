@@ -10,13 +10,15 @@ use crate::coordinator::{
     Classic, Context, Effects, Groups, Machine, StreamsGroup, StreamsHeartbeat, Topology,
 };
 use crate::ids::{BrokerId, ConnId, LogId, ReqId};
-use crate::note::GroupState;
+use crate::notice::GroupState;
 use crate::protocol::{Asked, Client, Response};
 use crate::records::build::{NewRecord, Producer, batch};
 use crate::time::Wall;
 use crate::wire::Str;
-use crate::wire::live::streams_group_heartbeat_request::TaskIds;
-use crate::wire::live::{StreamsGroupHeartbeatRequest, streams_group_heartbeat_request as request};
+use crate::wire::generated::streams_group_heartbeat_request::TaskIds;
+use crate::wire::generated::{
+    StreamsGroupHeartbeatRequest, streams_group_heartbeat_request as request,
+};
 
 const GROUP: Str = Str::from_static("g");
 const TASKS: usize = 4;
@@ -75,7 +77,6 @@ impl Logged {
         config.streams_groups.num_standby_replicas = 1;
         let heartbeat = StreamsHeartbeat {
             context: Context {
-                may_batch_changes: false,
                 config: &config,
                 image: &image(&[("t", TASKS), ("c", TASKS)]),
             },

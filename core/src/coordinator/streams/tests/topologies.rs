@@ -6,8 +6,8 @@ use super::{image, subtopology};
 use crate::coordinator::streams::layout::{Layout, Problem};
 use crate::coordinator::streams::topology::Topology;
 use crate::error::ErrorCode;
-use crate::wire::live::streams_group_heartbeat_request as request;
-use crate::wire::live::streams_group_heartbeat_request::{CopartitionGroup, Subtopology};
+use crate::wire::generated::streams_group_heartbeat_request as request;
+use crate::wire::generated::streams_group_heartbeat_request::{CopartitionGroup, Subtopology};
 
 fn parse(subtopologies: &[Subtopology]) -> Result<Topology, ErrorCode> {
     let topology = request::Topology {

@@ -1,12 +1,11 @@
 //! Offsets, listing, deletion, configs, and groups of other types with the same id.
 
-use highwater_core::live::Record;
-use highwater_core::metadata::METADATA_VERSION;
-use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::live::offset_delete_request::{
+use highwater_core::metadata::{METADATA_VERSION, Record};
+use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::{
     ApiVersionsRequest, DeleteGroupsRequest, FeatureLevelRecord, JoinGroupRequest,
     LeaveGroupRequest, OffsetDeleteRequest,
 };

@@ -1,6 +1,6 @@
 //! Joining, reconciling, leaving and timing out.
 
-use highwater_core::wire::live::streams_group_heartbeat_request::{Endpoint, TaskOffset};
+use highwater_core::wire::generated::streams_group_heartbeat_request::{Endpoint, TaskOffset};
 
 use super::*;
 

@@ -3,7 +3,7 @@
 use highwater_core::security::{
     Acl, Authorizer, Identity, Operation, Pattern, Permission, Resource,
 };
-use highwater_core::wire::live::streams_group_heartbeat_request::KeyValue;
+use highwater_core::wire::generated::streams_group_heartbeat_request::KeyValue;
 
 use super::*;
 use crate::alone::delete;

@@ -1,11 +1,11 @@
 //! Connections whose shard is the test. Time is simulated: what has not happened after a while will not.
 
 use bytes::{Bytes, BytesMut};
-use highwater_core::live::FetchReply;
+use highwater_core::api::FetchReply;
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::records::build::{NewRecord, Producer, batch, hole};
-use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::generated::{
     FetchRequest, FetchResponse, MetadataRequest, ProduceRequest, RequestHeader,
 };
 use highwater_core::wire::{Message, Reader, Records, Request, Writer, frame};

@@ -8,16 +8,16 @@ use bytes::Bytes;
 use highwater_batches::{Committed, UNPACKED};
 use highwater_core::records::build::{self, NewRecord, Producer};
 use highwater_core::records::check_stored;
-use highwater_core::wire::live::delete_records_request::{
+use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::live::fetch_response::PartitionData;
-use highwater_core::wire::live::incremental_alter_configs_request::{
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::fetch_response::PartitionData;
+use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::live::{
+use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::generated::{
     DeleteRecordsRequest, DescribeTransactionsRequest, EndTxnRequest, FetchRequest,
     FindCoordinatorRequest, IncrementalAlterConfigsRequest, InitProducerIdRequest, ProduceRequest,
 };

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use highwater_core::api::{Client, Origin};
-use highwater_core::live;
+use highwater_core::api;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     if let [key, version, body @ ..] = data {
@@ -16,7 +16,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
             origin,
             ..Client::default()
         };
-        let _ = live::decode(
+        let _ = api::decode(
             (*key).into(),
             (version & 0x1f).into(),
             client,

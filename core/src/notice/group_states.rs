@@ -27,7 +27,6 @@ impl Phase {
 
 /// The state of a group, as ListGroups and ConsumerGroupDescribe report it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum GroupState {
     /// It has no members.
     Empty,

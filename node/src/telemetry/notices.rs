@@ -1,6 +1,6 @@
 //! The log line of each [`NodeEvent`].
 
-use highwater_core::{BrokerId, Fault, Lack, Note};
+use highwater_core::{BrokerId, Fault, Lack, Notice};
 use highwater_raft::Newcomer;
 use tracing::{error, info, warn};
 
@@ -11,7 +11,7 @@ const MAX_GROUP_ID: usize = 255;
 
 pub(crate) fn write(event: NodeEvent<'_>) {
     match event {
-        NodeEvent::Core(note) => write_note(note),
+        NodeEvent::Core(note) => write_notice(note),
         NodeEvent::IsrChangeRequested => {
             tracing::debug!(event = "isr_change_requested", "requested an ISR change")
         }
@@ -47,15 +47,15 @@ pub(crate) fn write(event: NodeEvent<'_>) {
     }
 }
 
-fn write_note(note: &Note) {
+fn write_notice(note: &Notice) {
     match note {
-        Note::Registered { broker_epoch } => {
+        Notice::Registered { broker_epoch } => {
             info!(
                 event = "broker_registered",
                 broker_epoch, "registered with the controller"
             )
         }
-        Note::LeaderStarted {
+        Notice::LeaderStarted {
             topic_id,
             folder,
             epoch,
@@ -68,7 +68,7 @@ fn write_note(note: &Note) {
                 info!(event = "leader_started", %topic_id, folder, epoch, end, "became leader");
             }
         }
-        Note::LogOpened {
+        Notice::LogOpened {
             folder,
             start,
             end,
@@ -77,7 +77,7 @@ fn write_note(note: &Note) {
         } => {
             tracing::debug!(event = "log_opened", folder, start, end, "opened log");
         }
-        Note::LogOpened {
+        Notice::LogOpened {
             folder,
             start,
             end,
@@ -89,7 +89,7 @@ fn write_note(note: &Note) {
                 folder, start, end, cut_bytes, "truncated a torn write after the last checkpoint"
             );
         }
-        Note::LogFailed {
+        Notice::LogFailed {
             folder,
             fault: Fault::Io,
             ..
@@ -100,7 +100,7 @@ fn write_note(note: &Note) {
                 "I/O error or missing files; replica is offline until the node restarts; see docs/troubleshooting.md#failed-replicas"
             );
         }
-        Note::LogFailed {
+        Notice::LogFailed {
             folder,
             fault: Fault::Damaged { segment, position },
             ..
@@ -113,7 +113,7 @@ fn write_note(note: &Note) {
                 "fsynced data is corrupt or missing; replica is offline; no action is needed if another replica is in sync, otherwise see docs/troubleshooting.md#corrupt-replicas"
             );
         }
-        Note::LogFailed {
+        Notice::LogFailed {
             folder,
             fault: Fault::Ahead { epoch, known },
             ..
@@ -126,7 +126,7 @@ fn write_note(note: &Note) {
                 "log has a leader epoch that is newer than the metadata; replica is offline; see docs/troubleshooting.md#failed-replicas"
             );
         }
-        Note::LogFailed {
+        Notice::LogFailed {
             folder,
             fault:
                 Fault::Diverged {
@@ -145,7 +145,7 @@ fn write_note(note: &Note) {
                 "the leader lacks committed records that this replica has; keeping this replica unchanged and offline; see docs/troubleshooting.md#failed-replicas"
             );
         }
-        Note::LogFailed {
+        Notice::LogFailed {
             folder,
             fault: Fault::Overruled { leader_end, end },
             ..
@@ -158,13 +158,13 @@ fn write_note(note: &Note) {
                 "an unclean election chose a shorter log, the leader has lost records or has another batch at leader_end, or the logs start at different offsets after a recovery or a restore; quarantining this replica and copying the log from the leader; see docs/troubleshooting.md#quarantined-copies"
             );
         }
-        Note::CopyRestarted { folder, end } => info!(
+        Notice::CopyRestarted { folder, end } => info!(
             event = "copy_restarted",
             folder,
             end,
             "copying compacted log from the start: the leader has dropped tombstones that the partial copy lacks"
         ),
-        Note::LeaderDamaged {
+        Notice::LeaderDamaged {
             folder,
             leader,
             offset,
@@ -175,20 +175,20 @@ fn write_note(note: &Note) {
             offset,
             "received a corrupt batch from the leader; replication is stuck at this offset; see docs/troubleshooting.md#corrupt-replicas"
         ),
-        Note::CoordinatorLoads { folder } => {
+        Notice::CoordinatorLoads { folder } => {
             tracing::debug!(
                 event = "coordinator_loading",
                 folder,
                 "coordinator is loading its partition"
             )
         }
-        Note::FollowerAwaited { folder, follower } => warn!(
+        Notice::FollowerAwaited { folder, follower } => warn!(
             event = "follower_awaited",
             folder,
             %follower,
             "all replicas crashed; waiting for a follower's log end offset before serving clients; see docs/troubleshooting.md#offline-partitions"
         ),
-        Note::LogShorter {
+        Notice::LogShorter {
             folder,
             end,
             follower,
@@ -201,7 +201,7 @@ fn write_note(note: &Note) {
             follower_end,
             "another replica has a longer log after a crash; resigning leadership"
         ),
-        Note::LogRotten {
+        Notice::LogRotten {
             folder,
             segment,
             position,
@@ -212,7 +212,7 @@ fn write_note(note: &Note) {
             position,
             "segment is corrupt or unreadable; see docs/troubleshooting.md#corrupt-replicas"
         ),
-        Note::LogFailed {
+        Notice::LogFailed {
             folder,
             fault: Fault::Rotten,
             ..
@@ -220,30 +220,30 @@ fn write_note(note: &Note) {
             event = "corrupt_replica_offline",
             folder, "replica is corrupt; taking it offline to copy it from the in-sync replicas"
         ),
-        Note::LogRefilled { folder, .. } => warn!(
+        Notice::LogRefilled { folder, .. } => warn!(
             event = "log_rereplicating",
             folder, "copying the failed replica again from the leader"
         ),
-        Note::DiskHangs { logs } => warn!(
+        Notice::DiskHangs { logs } => warn!(
             event = "fsync_stalled",
             logs,
             "fsync exceeded log.flush.timeout.ms; rejecting writes and resigning leadership; see docs/troubleshooting.md#slow-disk"
         ),
-        Note::DiskGoesOn => info!(
+        Notice::DiskGoesOn => info!(
             event = "fsync_resumed",
             "the stalled fsync completed; accepting writes again"
         ),
-        Note::LogSuspended { folder, lack, .. } => warn!(
+        Notice::LogSuspended { folder, lack, .. } => warn!(
             event = "log_suspended",
             folder,
             lack = what(*lack),
             "partition rejects writes; an in-sync replica on another broker will take over if there is one"
         ),
-        Note::LogResumed { folder, .. } => info!(
+        Notice::LogResumed { folder, .. } => info!(
             event = "log_resumed",
             folder, "partition accepts writes again"
         ),
-        Note::LogCompacted {
+        Notice::LogCompacted {
             folder,
             upto,
             bytes,
@@ -252,26 +252,26 @@ fn write_note(note: &Note) {
             event = "log_compacted",
             folder, upto, bytes, "compacted log"
         ),
-        Note::LogTruncated {
+        Notice::LogTruncated {
             folder, from, to, ..
         } => info!(
             event = "log_truncated",
             folder, from, to, "truncated log: diverged from the leader"
         ),
-        Note::BrokerFenced { broker } => {
+        Notice::BrokerFenced { broker } => {
             warn!(event = "broker_fenced", %broker, "fenced a broker that has shut down or is silent; electing new leaders from the ISR");
         }
-        Note::DataLost { broker } => error!(
+        Notice::DataLost { broker } => error!(
             event = "broker_data_lost",
             %broker,
             "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline, or start empty if they have no other replica; see docs/cluster-changes.md#replace-a-disk"
         ),
-        Note::RegistrationRefused { code } => warn!(
+        Notice::RegistrationRefused { code } => warn!(
             event = "registration_rejected",
             code,
             "the controller rejected the registration: another broker uses this node.id, or its session has not expired yet; will retry"
         ),
-        Note::TopicCreated { name, partitions } => {
+        Notice::TopicCreated { name, partitions } => {
             info!(
                 event = "topic_created",
                 topic = name.as_str(),
@@ -279,7 +279,7 @@ fn write_note(note: &Note) {
                 "topic created"
             )
         }
-        Note::TopicMigrated {
+        Notice::TopicMigrated {
             name,
             added_configs,
         } => {
@@ -293,21 +293,21 @@ fn write_note(note: &Note) {
                 "topic was created by an older release, so the broker's retention defaults do not apply to it; see docs/upgrading.md"
             );
         }
-        Note::RetentionEnforced { name, key, value } => warn!(
+        Notice::RetentionEnforced { name, key, value } => warn!(
             event = "retention_enforced",
             topic = name.as_str(),
             config = format!("{key}={value}"),
             "this config had no effect before the upgrade, and deletes records from now on"
         ),
-        Note::IsrChanged { folder, from, to } => {
+        Notice::IsrChanged { folder, from, to } => {
             let ids = |brokers: &[BrokerId]| Vec::from_iter(brokers.iter().map(|id| id.0));
             info!(event = "isr_changed", folder, from = ?ids(from), to = ?ids(to), "ISR changed");
         }
-        Note::BrokerStateChanged { broker, is_fenced } => {
+        Notice::BrokerStateChanged { broker, is_fenced } => {
             let state = if *is_fenced { "fenced" } else { "active" };
             info!(event = "broker_state_changed", %broker, state, "broker state changed");
         }
-        Note::GroupStateChanged {
+        Notice::GroupStateChanged {
             group,
             state,
             generation,
@@ -320,7 +320,7 @@ fn write_note(note: &Note) {
             members,
             "group state changed"
         ),
-        Note::ConsumerGroupStateChanged {
+        Notice::ConsumerGroupStateChanged {
             group,
             state,
             epoch,
@@ -333,7 +333,7 @@ fn write_note(note: &Note) {
             members,
             "consumer group state changed"
         ),
-        Note::ShareRecordsDeleted {
+        Notice::ShareRecordsDeleted {
             group,
             folder,
             records,
@@ -344,7 +344,7 @@ fn write_note(note: &Note) {
             records,
             "records were deleted from the log before the share group finished them"
         ),
-        Note::DeadLettersFailed {
+        Notice::DeadLettersFailed {
             group,
             folder,
             reason,
@@ -355,7 +355,7 @@ fn write_note(note: &Note) {
             reason,
             "cannot write dead letters; keeping their records and retrying"
         ),
-        Note::StreamsGroupStateChanged {
+        Notice::StreamsGroupStateChanged {
             group,
             state,
             epoch,
@@ -368,7 +368,7 @@ fn write_note(note: &Note) {
             members,
             "streams group state changed"
         ),
-        Note::ConfigIgnored {
+        Notice::ConfigIgnored {
             resource,
             key,
             value,
@@ -379,10 +379,10 @@ fn write_note(note: &Note) {
             config = format!("{key}={value}"),
             "config has no effect: {consequence}"
         ),
-        Note::AccessDenied { api, denial } => {
+        Notice::AccessDenied { api, denial } => {
             info!(event = "access_denied", principal = ?denial.principal, host = denial.host.as_str(), operation = ?denial.operation, resource = ?denial.resource, name = ?denial.name, api, "denied a request")
         }
-        Note::Reassigned {
+        Notice::Reassigned {
             folder,
             replicas,
             is_done,
@@ -400,16 +400,16 @@ fn write_note(note: &Note) {
                 );
             }
         }
-        Note::ReplicaRemoved { folder } => info!(
+        Notice::ReplicaRemoved { folder } => info!(
             event = "replica_removed",
             folder, "deleting a replica that was reassigned to other brokers"
         ),
-        Note::TopicRemoved { name } => info!(
+        Notice::TopicRemoved { name } => info!(
             event = "topic_deleted",
             topic = name.as_str(),
             "topic deleted"
         ),
-        Note::SegmentUploaded {
+        Notice::SegmentUploaded {
             folder,
             base,
             end,
@@ -422,15 +422,123 @@ fn write_note(note: &Note) {
             bytes,
             "uploaded a segment"
         ),
-        Note::RestartedAtRemoteEnd { folder, from, to } => info!(
+        Notice::RestartedAtRemoteEnd { folder, from, to } => info!(
             event = "log_restarted_at_remote_end",
             partition = folder,
             from,
             to,
             "the replica lacks records that are in the object store; continuing after them"
         ),
-        Note::RemoteFetched { .. } => {}
-        Note::RemoteFailed {
+        // The audit log has the topics that were requested.
+        Notice::RemoteFetched { .. } | Notice::TopicsRequested { .. } => {}
+        Notice::DuplicateBroker {
+            broker,
+            running,
+            rejected,
+        } => tracing::warn!(
+            event = "duplicate_broker",
+            %broker,
+            running = running.as_str(),
+            rejected = rejected.as_str(),
+            "rejected a second process with the node.id of a running broker; see docs/troubleshooting.md#duplicate-node"
+        ),
+        Notice::InternalTopicWaits {
+            topic,
+            replication_factor,
+            brokers,
+        } => tracing::warn!(
+            event = "internal_topic_waiting",
+            topic = topic.as_str(),
+            replication_factor,
+            brokers,
+            "cannot create an internal topic, because too few brokers are registered and not cordoned; see docs/reference/configuration.md#internal-topics"
+        ),
+        Notice::MixedRacks => tracing::warn!(
+            event = "racks_mixed",
+            "replicas are not balanced automatically, because only some brokers set broker.rack"
+        ),
+        Notice::UncleanElection { partition, outcome } => tracing::warn!(
+            event = "unclean_election",
+            folder = partition.as_str(),
+            outcome = outcome.as_str(),
+            "elected a leader outside the ISR, because unclean.leader.election.enable is true; see docs/troubleshooting.md#offline-partitions"
+        ),
+        Notice::OutdatedDirectory { broker } => tracing::warn!(
+            event = "directory_outdated",
+            %broker,
+            "a broker has started on an old copy of its data directory, which counts as a replaced disk; see docs/troubleshooting.md#duplicate-node"
+        ),
+        Notice::WrongStore { expected, found } => tracing::error!(
+            event = "remote_store_wrong",
+            expected = expected.as_str(),
+            found = found.as_str(),
+            "this broker's object store is not the cluster's, so it uploads and deletes nothing; see docs/troubleshooting.md#the-wrong-object-store"
+        ),
+        Notice::GapHandedOver {
+            partition,
+            follower,
+        } => tracing::warn!(
+            event = "remote_gap_handed_over",
+            partition = partition.as_str(),
+            follower = follower.0,
+            "stepping down, because a follower has records that neither this replica nor the object store has"
+        ),
+        Notice::DeletionCompleted { partition, start } => tracing::warn!(
+            event = "remote_gap_deleted",
+            partition = partition.as_str(),
+            start,
+            "completing a deletion that had reached only this replica before the topic was tiered"
+        ),
+        Notice::CorruptRange {
+            partition,
+            start,
+            end,
+        } => tracing::error!(
+            event = "offsets_unreadable",
+            partition = partition.as_str(),
+            first_offset = start,
+            next_offset = end,
+            "this replica cannot serve these offsets, but serves the later ones; see docs/troubleshooting.md#corrupt-replicas"
+        ),
+        Notice::LogRolledBack {
+            partition,
+            leader_end,
+            committed_end,
+        } => tracing::error!(
+            event = "log_rolled_back",
+            folder = partition.as_str(),
+            leader_end,
+            committed_end,
+            "the leader's log went back in time, so acknowledged records may be lost; see docs/troubleshooting.md#unrecovered-replicas"
+        ),
+        Notice::BrokerRolledBack { broker, partition } => tracing::error!(
+            event = "broker_rolled_back",
+            broker = broker.0,
+            folder = partition.as_str(),
+            "a broker has restarted with less than it had fsynced, so the partitions that rely on it may have lost records; see docs/troubleshooting.md#unrecovered-replicas"
+        ),
+        Notice::OtherHistory { marker } => tracing::warn!(
+            event = "remote_store_shared",
+            marker = marker.as_str(),
+            "a copy of this cluster, or another cluster, uses this cluster's objects, so none is deleted; see docs/tiered-storage.md#copies-of-a-cluster"
+        ),
+        Notice::ShareBudgetReached { group } => tracing::warn!(
+            event = "share_budget_reached",
+            group = group.as_str(),
+            "share groups have reached group.share.max.state.bytes, so later records wait; see docs/queues.md#limits"
+        ),
+        Notice::ShareReadsFail {
+            group,
+            partition,
+            offset,
+        } => tracing::warn!(
+            event = "share_reads_failing",
+            group = group.as_str(),
+            folder = partition.as_str(),
+            offset,
+            "a share group cannot read a partition; retrying"
+        ),
+        Notice::RemoteFailed {
             operation,
             folder,
             error,
@@ -442,7 +550,7 @@ fn write_note(note: &Note) {
             error = error.message,
             "an object store operation failed; see docs/troubleshooting.md#a-failing-object-store"
         ),
-        Note::CommandRefused { proposal } => warn!(
+        Notice::CommandRefused { proposal } => warn!(
             event = "metadata_command_stale",
             ?proposal,
             "ignored a stale metadata change; no action is needed"
