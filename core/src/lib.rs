@@ -105,9 +105,9 @@ pub mod api {
 /// The cluster's metadata: commands, and the image that they build.
 pub mod metadata {
     pub use crate::command::{
-        Command, FEATURES, Feature, JOURNAL_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
-        MEMBERSHIP_METADATA_VERSION, METADATA_VERSION, RECOVERY_METADATA_VERSION, Record,
-        TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
+        Command, FEATURES, Feature, INDEX_FILES_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
+        METADATA_VERSION, MIN_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION,
+        TRANSACTION_VERSION,
     };
     pub use crate::image::{
         Delta, Endpoint, Image, PartitionImage, Reassignment, Registration, RemoteLog,

@@ -22,7 +22,7 @@ use crate::network::connection_limits::ConnectionLimits;
 use crate::network::listeners::Listeners;
 use crate::network::security;
 use crate::peers::{Addresses, Arrivals, FrameEvent, FrameLines, Peers};
-use crate::quorum::{Channels, Quorum, voter_directory};
+use crate::quorum::{Channels, Quorum, older_cluster, voter_directory};
 use crate::runtime::Sender;
 use crate::runtime::time::within;
 use crate::shard::{Event, Own, Shard};
@@ -116,6 +116,13 @@ async fn run_node(
         }
         None => None,
     };
+    // Nodes have their own threads, so that no heartbeat waits behind clients' handshakes and responses.
+    let peer_threads = NetworkThreads::start("peer", &settings);
+    let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
+        .with_security(settings.security.peers.clone(), peer_threads.clone())
+        .with_connect_timeout(Duration::from_millis(settings.connect_timeout_ms.into()));
+    // Before the claim, after which an older release no longer opens the directory.
+    older_cluster::check(&settings, &addresses).await?;
     let mut claimed = claim::claim(&settings.data, settings.config.broker.0).await?;
     let directory = voter_directory(&settings.data, Uuid(claimed.directory)).await?;
     let identity = brokers_address
@@ -143,12 +150,7 @@ async fn run_node(
     if !settings.config.may_found_cluster {
         quorum.forbid_founding()?;
     }
-    // Nodes have their own threads, so that no heartbeat waits behind clients' handshakes and responses.
-    let peer_threads = NetworkThreads::start("peer", &settings);
-    let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
-        .with_security(settings.security.peers.clone(), peer_threads.clone())
-        .with_connect_timeout(Duration::from_millis(settings.connect_timeout_ms.into()))
-        .with_cluster_id(quorum.cluster_id());
+    let addresses = addresses.with_cluster_id(quorum.cluster_id());
     // The answer to a fetch may exceed what was asked for by a batch.
     let answer_bytes = settings
         .config

@@ -5,6 +5,7 @@ mod cleanup;
 mod commits;
 mod duties;
 mod histories;
+mod levels;
 mod logs;
 mod markers;
 mod objects;
@@ -152,6 +153,7 @@ impl Audit {
                     self.record_empty_start(node, effect);
                     self.bookmarks.on_effect(me, effect)?;
                     cleanup::on_effect(node, effect)?;
+                    levels::on_effect(node, effect)?;
                     markers::on_effect(node, effect)?;
                     self.objects.on_effect(node, effect)?;
                     self.rights.on_effect(me, node, effect)?;

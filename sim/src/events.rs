@@ -118,6 +118,7 @@ kinds! {
     SlowWorldFailedOver,
     ElrElected,
     VoterChanged,
+    LevelRaised,
     DeadLetter,
     ShareOffsetsReset,
     RightRevoked,

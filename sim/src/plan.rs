@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use highwater_core::FlushPolicy;
+use highwater_core::metadata::{LATEST_METADATA_VERSION, MIN_METADATA_VERSION};
 use highwater_io_sim::fault::DiskKnobs;
 use highwater_io_sim::store::StoreKnobs;
 
@@ -68,6 +69,10 @@ pub(crate) struct Plan {
     pub(crate) features: Features,
     /// The nodes have the shipped settings, apart from replication and what a feature needs.
     pub(crate) uses_defaults: bool,
+    /// The feature level at which the cluster is founded: the lowest or the latest.
+    pub(crate) initial_level: i16,
+    /// When an operator begins to raise the level to the latest, if one does.
+    pub(crate) upgrade_after: Option<Duration>,
     /// Nodes 1 to `brokers` are brokers. Dedicated controllers follow them.
     pub(crate) brokers: usize,
     /// The keyed topics, which exist if the seed has a feature of topics.
@@ -330,9 +335,16 @@ impl Plan {
         let fault_ms = draw::pick(&[50, 300, 1_000]);
         let pause_ms = draw::pick(&[40, 150, 300]);
         let session_ms = draw::pick(&[600, 1_200, 3_000]);
+        let is_at_floor = draw::percent(30);
         Self {
             features,
             uses_defaults: false,
+            initial_level: if is_at_floor {
+                MIN_METADATA_VERSION
+            } else {
+                LATEST_METADATA_VERSION
+            },
+            upgrade_after: (is_at_floor && draw::percent(70)).then(|| draw::ms(0..4_000)),
             brokers,
             topics: TopicPlan::draw_all(),
             sector_bytes: draw::pick(&[0, 64, 64, 512]),

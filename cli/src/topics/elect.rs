@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use highwater_client::{Client, Error, Whom};
 use highwater_core::health::DESCRIBE_UNCLEAN_ELECTION;
-use highwater_core::metadata::{METADATA_VERSION, RECOVERY_METADATA_VERSION};
+use highwater_core::metadata::{METADATA_VERSION, MIN_METADATA_VERSION};
 use highwater_core::wire::generated::ElectLeadersRequest;
 use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
 use serde_json::json;
@@ -125,7 +125,7 @@ async fn describe_unclean(
     let can_describe = crate::ops::brokers::features(client)
         .await?
         .iter()
-        .any(|row| row.name == METADATA_VERSION && row.level >= RECOVERY_METADATA_VERSION);
+        .any(|row| row.name == METADATA_VERSION && row.level >= MIN_METADATA_VERSION);
     if !can_describe {
         return Ok(None);
     }

@@ -28,8 +28,6 @@ const MAX_ADDRESS_BYTES: usize = 261;
 pub enum JoinRefusal {
     /// A running node has the same id, or a new broker has a voter's id.
     IdInUse,
-    /// The cluster's metadata version does not allow new nodes yet.
-    MetadataVersion,
     /// The cluster has the maximum number of nodes.
     TooManyNodes,
 }
@@ -108,7 +106,6 @@ impl JoinResponse {
                 3
             }
             Self::Refused(JoinRefusal::IdInUse) => 4,
-            Self::Refused(JoinRefusal::MetadataVersion) => 5,
             Self::Refused(JoinRefusal::TooManyNodes) => 6,
             Self::Forked(history) => {
                 wire.history = history.encode()?;
@@ -129,7 +126,6 @@ impl JoinResponse {
             }),
             3 => Self::NoLeader(address(&wire.address).unwrap_or_default()),
             4 => Self::Refused(JoinRefusal::IdInUse),
-            5 => Self::Refused(JoinRefusal::MetadataVersion),
             6 => Self::Refused(JoinRefusal::TooManyNodes),
             7 => Self::Forked(
                 History::decode(&wire.history)?

@@ -6,9 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt as _};
-use highwater_core::metadata::{
-    Image, MEMBERSHIP_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION,
-};
+use highwater_core::metadata::{Image, TAGGED_FIELDS_METADATA_VERSION};
 use highwater_core::{MetaEvent, MetaIndex, Outcome, mutant};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, alias};
@@ -91,9 +89,9 @@ impl Machine {
         self.applied.borrow().unsnapshotted_bytes
     }
 
-    /// Returns true if every node can read memberships with addresses and observers.
+    /// Returns true once the cluster is founded, or migrated from format 0.
     pub(crate) fn allows_membership_changes(&self) -> bool {
-        self.applied.borrow().image.metadata_version() >= MEMBERSHIP_METADATA_VERSION
+        self.applied.borrow().image.metadata_version() > 0
     }
 
     /// Returns the id of the last membership entry that was applied.

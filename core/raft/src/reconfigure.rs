@@ -144,9 +144,7 @@ impl Reconfigurer {
             return None;
         }
         if !self.machine.allows_membership_changes() {
-            // At level 0 the cluster is still being founded.
-            return refused(JoinRefusal::MetadataVersion)
-                .filter(|_| self.machine.image().metadata_version() > 0);
+            return None;
         }
         if let Some(member) = roster.get(id) {
             let is_same = member.describes(&request.identity);

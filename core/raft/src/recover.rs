@@ -43,6 +43,11 @@ impl Saved {
         image
     }
 
+    /// Returns the latest membership, committed or not.
+    pub fn members(&self) -> std::sync::Arc<[highwater_core::QuorumMember]> {
+        self.roster().for_core()
+    }
+
     /// Returns the nodes that vote, or that the operator has asked to.
     pub fn intended_voters(&self) -> BTreeSet<BrokerId> {
         let roster = self.roster();

@@ -1,6 +1,5 @@
 //! The road of a request for the controller: on to the one that is active, or to its handler and from there into the waiting room.
 
-use crate::command::SECURITY_METADATA_VERSION;
 use crate::controller::{Controller, Ruling};
 use crate::error::ErrorCode;
 use crate::handlers::MutationQuota;
@@ -43,6 +42,7 @@ pub(super) fn control(
         }
         return;
     }
+    controller.maybe_migrate(turn);
     let mut quota = MutationQuota::new(mutations, turn, asked, &request);
     let (mut response, proposal) = rule(controller, turn, &mut quota, asked, request);
     if let Some(throttle_time_ms) = response.throttle_time_ms() {
@@ -179,12 +179,7 @@ impl Turn<'_> {
         let call = Call::Forward { shows: !validates };
         let body = Body::Control(request);
         let mut forwarded = Request::own(asked.version, body);
-        // An older controller cannot read the client's name. With an authorizer, failing is better than acting as the broker.
-        if self.image.metadata_version() >= SECURITY_METADATA_VERSION
-            || self.config.authorizer.is_some()
-        {
-            forwarded.client = asked.client.forwarded();
-        }
+        forwarded.client = asked.client.forwarded();
         self.call(controller, call, forwarded)
     }
 }

@@ -69,14 +69,8 @@ impl Broker {
             version,
             client,
         };
-        match &mut body {
-            Body::Control(Control::BrokerHeartbeat(request)) => {
-                older_releases::upgrade_heartbeat(request)
-            }
-            Body::Control(Control::BrokerRegistration(request)) => {
-                older_releases::upgrade_registration(request)
-            }
-            _ => {}
+        if let Body::Control(Control::BrokerRegistration(request)) = &mut body {
+            older_releases::upgrade_registration(request);
         }
         let image = match body {
             Body::Control(_) => self.controller.planned(turn.image),

@@ -15,38 +15,19 @@ pub struct Feature {
 /// The formats of the metadata log. A new kind of record, or a new meaning of an old one, is a new level.
 pub const METADATA_VERSION: &str = "highwater.metadata.version";
 
-/// The level of [`METADATA_VERSION`] from which partitions can be reassigned.
-pub(crate) const REASSIGNMENT_METADATA_VERSION: i16 = 2;
+/// The level of [`METADATA_VERSION`] from which the metadata identifies its history and its object store. Only stored metadata is lower.
+pub(crate) const RECOVERY_METADATA_VERSION: i16 = 3;
 
-/// The level of [`METADATA_VERSION`] from which nodes can join the cluster and the voters can change.
-pub const MEMBERSHIP_METADATA_VERSION: i16 = 2;
-
-/// The level of [`METADATA_VERSION`] from which eligible leader replicas are tracked.
-pub(crate) const ELR_METADATA_VERSION: i16 = 2;
-
-/// The level of [`METADATA_VERSION`] from which there are ACLs, SCRAM credentials and quotas, and forwarded requests name their client.
-pub(crate) const SECURITY_METADATA_VERSION: i16 = 2;
-
-/// The level of [`METADATA_VERSION`] from which nodes use the write-ahead journal. Below it, a release that does not replay it could start.
-pub const JOURNAL_METADATA_VERSION: i16 = 2;
-
-/// The level of [`METADATA_VERSION`] from which topics can be tiered.
-pub(crate) const TIERING_METADATA_VERSION: i16 = 2;
-
-/// The level of [`METADATA_VERSION`] from which `__consumer_offsets` holds consumer groups of KIP-848.
-pub(crate) const CONSUMER_GROUPS_METADATA_VERSION: i16 = 2;
-
-/// The level of [`METADATA_VERSION`] from which `__consumer_offsets` holds share groups.
-pub(crate) const SHARE_GROUPS_METADATA_VERSION: i16 = 2;
-
-/// The level of [`METADATA_VERSION`] from which the metadata identifies its history and its object store, and elections compare logs.
-pub const RECOVERY_METADATA_VERSION: i16 = 3;
-
-/// The level of [`METADATA_VERSION`] from which nodes write none of the encodings in [`crate::older_releases`].
+/// The level of [`METADATA_VERSION`] from which the metadata has bookmarks and recovery points, and the voters store their histories.
+/// Only stored metadata is lower.
 pub const TAGGED_FIELDS_METADATA_VERSION: i16 = 4;
 
+/// The lowest level of [`METADATA_VERSION`] at which a cluster runs. The active controller raises a lower one with its first command, and
+/// no broker registers before that. So only code that replays or recovers stored metadata compares with a level up to this one.
+pub const MIN_METADATA_VERSION: i16 = 4;
+
 /// The level of [`METADATA_VERSION`] from which sealed segments get index files, and checkpoints omit their entries.
-pub(crate) const INDEX_FILES_METADATA_VERSION: i16 = 5;
+pub const INDEX_FILES_METADATA_VERSION: i16 = 5;
 
 /// The highest level of [`METADATA_VERSION`] that this release supports.
 pub const LATEST_METADATA_VERSION: i16 = 5;
@@ -59,7 +40,7 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 pub const FEATURES: &[Feature] = &[
     Feature {
         name: METADATA_VERSION,
-        levels: 1..=LATEST_METADATA_VERSION,
+        levels: MIN_METADATA_VERSION..=LATEST_METADATA_VERSION,
     },
     Feature {
         name: TRANSACTION_VERSION,
@@ -74,8 +55,8 @@ pub const KAFKA: Feature = Feature {
     levels: 30..=30,
 };
 
-/// True if this version of the software knows `name` at `level`.
+/// Returns true if this release can read metadata that has `name` at `level`. That includes the levels below the lowest one that it runs at.
 pub(crate) fn is_known(name: &str, level: i16) -> bool {
-    let known = |feature: &&Feature| feature.name == name && feature.levels.contains(&level);
-    FEATURES.iter().any(|feature| known(&feature))
+    let known = |feature: &Feature| feature.name == name && level <= *feature.levels.end();
+    level >= 0 && FEATURES.iter().any(known)
 }

@@ -5,16 +5,11 @@
 mod features;
 mod format0;
 
-pub(crate) use features::{
-    CONSUMER_GROUPS_METADATA_VERSION, ELR_METADATA_VERSION, INDEX_FILES_METADATA_VERSION,
-    REASSIGNMENT_METADATA_VERSION, SECURITY_METADATA_VERSION, SHARE_GROUPS_METADATA_VERSION,
-    TIERING_METADATA_VERSION, is_known,
-};
 pub use features::{
-    FEATURES, Feature, JOURNAL_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
-    MEMBERSHIP_METADATA_VERSION, METADATA_VERSION, RECOVERY_METADATA_VERSION,
-    TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
+    FEATURES, Feature, INDEX_FILES_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
+    METADATA_VERSION, MIN_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
 };
+pub(crate) use features::{RECOVERY_METADATA_VERSION, is_known};
 pub(crate) use format0::LISTENER;
 
 use alloc::vec::Vec;
@@ -103,16 +98,6 @@ records! {
 const VERSION: i16 = 0;
 
 impl Command {
-    /// Returns the level of [`METADATA_VERSION`] that the command sets, if any.
-    pub(crate) fn metadata_version(&self) -> Option<i16> {
-        self.records.iter().find_map(|record| match record {
-            Record::FeatureLevel(feature) if &*feature.name == METADATA_VERSION => {
-                Some(feature.level)
-            }
-            _ => None,
-        })
-    }
-
     /// About how many bytes it has.
     pub fn weight(&self) -> usize {
         self.records.iter().map(Record::weight).sum()

@@ -78,6 +78,8 @@ pub struct Config {
     pub cluster_id: Option<Str>,
     /// `cluster.founding.enable`.
     pub may_found_cluster: bool,
+    /// The feature level of a cluster that this node founds. It is no setting: only tests start below the latest level.
+    pub initial_metadata_version: i16,
     /// `process.roles` includes `broker`. A node without that role registers no broker and stores no partitions.
     pub is_broker: bool,
     /// `broker.rack`.
@@ -330,6 +332,7 @@ impl Config {
             broker,
             cluster_id: None,
             may_found_cluster: true,
+            initial_metadata_version: crate::command::LATEST_METADATA_VERSION,
             is_broker: true,
             rack: None,
             advertised: Vec::from([Advertised {

@@ -10,7 +10,6 @@ use core::time::Duration;
 use super::Controller;
 use crate::balance;
 use crate::balance::{Broker, Partition, Usage};
-use crate::command::REASSIGNMENT_METADATA_VERSION;
 use crate::ids::BrokerId;
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -53,7 +52,7 @@ pub(super) fn watch_all(turn: &mut Turn<'_>) {
 impl Controller {
     pub(crate) fn move_replicas(&mut self, turn: &mut Turn<'_>) {
         let image = self.planned(turn.image);
-        if !turn.is_controller() || image.metadata_version() < REASSIGNMENT_METADATA_VERSION {
+        if !turn.is_controller() {
             return;
         }
         let brokers = Vec::from_iter(image.brokers.iter().map(|(&id, broker)| Broker {

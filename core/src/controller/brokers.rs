@@ -5,16 +5,12 @@ use alloc::vec::Vec;
 
 use super::elections::Ended;
 use super::sessions::{fence, heard};
-use super::{Controller, Ruling, elections};
-use crate::command::{
-    ELR_METADATA_VERSION, FEATURES, RECOVERY_METADATA_VERSION, Record,
-    TAGGED_FIELDS_METADATA_VERSION,
-};
+use super::{Controller, Ruling, elections, upgrade};
+use crate::command::Record;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, MetaIndex};
 use crate::image::{Image, Registration};
 use crate::mutant;
-use crate::names::OFFSETS_TOPIC;
 use crate::notice::Notice;
 use crate::protocol::Decided;
 use crate::turn::Turn;
@@ -24,7 +20,7 @@ use crate::wire::generated::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
     AlterRemoteLogsRequest, BookmarkRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     BrokerRecord, BrokerRegistrationRequest, BrokerRegistrationResponse, ClusterRecord,
-    FeatureLevelRecord, LaterMetadataRecord, ProducerIdsRecord,
+    LaterMetadataRecord, ProducerIdsRecord,
 };
 use crate::wire::{Str, Uuid};
 
@@ -47,8 +43,8 @@ impl Controller {
         }
         let image = self.planned.as_ref().unwrap_or(turn.image);
         let (id, directory) = (BrokerId(request.broker_id), &holder_ids(image, request)[..]);
-        let (level, known) = (image.metadata_version(), image.brokers.get(&id));
-        let holder = known.and_then(|broker| former_holder(broker, request, level));
+        let known = image.brokers.get(&id);
+        let holder = known.and_then(|broker| former_holder(broker, request));
         let is_old_copy = holder.is_some() && holder == known.map(|broker| broker.incarnation);
         let is_newer = is_old_copy && self.is_newer_than_metadata(image, request);
         let is_first = known.is_none();
@@ -64,8 +60,7 @@ impl Controller {
             _ => Ended::Killed,
         };
         mutant!(StoppedCountsAsKilled => ended = if ended == Ended::Stopped { Ended::Killed } else { ended });
-        // At level 0, the same command sets the latest level.
-        let mut record = registered(request, level == 0 || level >= ELR_METADATA_VERSION);
+        let mut record = registered(request);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
         self.heard.remove(&id);
@@ -100,12 +95,9 @@ impl Controller {
                 .extend(dead_run.map(|epoch| (id, (epoch, record))));
             return (refused(ErrorCode::BrokerNotAvailable), None);
         }
-        let mut records = if image.cluster_id.is_none() {
-            founding(turn)
-        } else if image.is_format_0() {
-            migration(turn, image)
-        } else {
-            Vec::new()
+        let mut records = match image.cluster_id {
+            None => founding(turn),
+            Some(_) => Vec::new(),
         };
         let (changes, orphaned) = if others.is_empty() {
             elections::restarted(image, (id, directory), ended)
@@ -124,14 +116,11 @@ impl Controller {
         }
         // Before it is known with another data folder: partitions remember the one that was in sync.
         records.extend(changes);
-        if level >= RECOVERY_METADATA_VERSION {
-            let image = self.planned(turn.image);
-            let track =
-                |holder| elections::track_last_copies(image, (id, directory), holder, is_newer);
-            records.extend(holder.into_iter().flat_map(track));
-            if let Record::Broker(record) = &mut record {
-                (record.clean_start, record.old_copy) = (ended == Ended::Stopped, is_old_copy);
-            }
+        let image = self.planned(turn.image);
+        let track = |holder| elections::track_last_copies(image, (id, directory), holder, is_newer);
+        records.extend(holder.into_iter().flat_map(track));
+        if let Record::Broker(record) = &mut record {
+            (record.clean_start, record.old_copy) = (ended == Ended::Stopped, is_old_copy);
         }
         records.push(record);
         records.append(&mut others);
@@ -177,10 +166,7 @@ impl Controller {
     /// Adds `sasl.scram.initial.users` to a cluster that was founded without them.
     pub(crate) fn maybe_add_initial_users(&mut self, turn: &mut Turn<'_>) {
         let image = self.planned(turn.image);
-        if turn.is_controller()
-            && !image.security.credentials.has_had_any
-            && image.metadata_version() >= crate::command::SECURITY_METADATA_VERSION
-        {
+        if turn.is_controller() && !image.security.credentials.has_had_any {
             self.maybe_propose(turn, initial_users(turn));
         }
     }
@@ -311,11 +297,7 @@ impl Controller {
     /// This precedes the elections that the same heartbeat allows, so their leaders never start retention.
     fn record_later_metadata(&mut self, turn: &mut Turn<'_>, request: &BrokerHeartbeatRequest) {
         let (node_id, is_reported) = (request.broker_id, request.has_later_metadata);
-        turn.evidence.own.later_metadata.retain(|id| *id != node_id);
-        if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
-            let other = (is_reported && node_id != turn.me().0).then_some(node_id);
-            turn.evidence.own.later_metadata.extend(other);
-        } else if (is_reported || request.has_no_later_metadata)
+        if (is_reported || request.has_no_later_metadata)
             && (self.planned(turn.image))
                 .is_later_metadata_unrecorded(BrokerId(node_id), is_reported)
         {
@@ -423,18 +405,12 @@ fn directory(request: &BrokerRegistrationRequest) -> Uuid {
 /// Returns an id of the data directory that the `registered` process had, if the request comes with another or with an old copy.
 ///
 /// A request lists the recent processes that have run on its directory. A copy lacks those since it was taken.
-fn former_holder(
-    registered: &Registration,
-    request: &BrokerRegistrationRequest,
-    level: i16,
-) -> Option<Uuid> {
+fn former_holder(registered: &Registration, request: &BrokerRegistrationRequest) -> Option<Uuid> {
     let incarnations = &request.previous_incarnations;
     if registered.directory != directory(request) {
         return Some(registered.directory);
     }
-    let is_old_copy = level >= RECOVERY_METADATA_VERSION
-        && !incarnations.is_empty()
-        && !incarnations.contains(&registered.incarnation);
+    let is_old_copy = !incarnations.is_empty() && !incarnations.contains(&registered.incarnation);
     is_old_copy.then_some(registered.incarnation)
 }
 
@@ -446,7 +422,7 @@ fn holder_ids(image: &Image, request: &BrokerRegistrationRequest) -> Vec<Uuid> {
     directories.chain(incarnations).copied().collect()
 }
 
-/// A new cluster uses all that its first controller knows.
+/// Returns the first records of a new cluster.
 fn founding(turn: &Turn<'_>) -> Vec<Record> {
     let cluster = Record::Cluster(ClusterRecord {
         cluster_id: Uuid(turn.boot.new_cluster_id),
@@ -454,7 +430,7 @@ fn founding(turn: &Turn<'_>) -> Vec<Record> {
         ..ClusterRecord::default()
     });
     core::iter::once(cluster)
-        .chain(latest_features())
+        .chain(upgrade::initial_features(turn))
         .chain(initial_users(turn))
         .collect()
 }
@@ -466,55 +442,7 @@ fn initial_users(turn: &Turn<'_>) -> Vec<Record> {
         .collect()
 }
 
-/// Returns the records that take a cluster from format 0 to the current one. They are part of the first
-/// registration: a broker opens no log before it is registered, so it never applies retention without them.
-fn migration(turn: &mut Turn<'_>, image: &Image) -> Vec<Record> {
-    let configs = image.retention_of_format_0(turn.config);
-    for of_topic in configs.chunk_by(|one, next| one.resource == next.resource) {
-        let added = of_topic.iter().map(|config| {
-            (
-                config.name.clone(),
-                config.value.clone().unwrap_or_default(),
-            )
-        });
-        turn.notice(Notice::TopicMigrated {
-            name: of_topic[0].resource.clone(),
-            added_configs: added.collect(),
-        });
-    }
-    for (name, topic) in image
-        .topics
-        .iter()
-        .filter(|(name, _)| **name != OFFSETS_TOPIC)
-    {
-        let deleting = topic.configs.iter().filter(|(key, value)| match &***key {
-            "retention.ms" | "retention.bytes" => !value.starts_with('-'),
-            "cleanup.policy" => value.contains("compact"),
-            _ => false,
-        });
-        for (key, value) in deleting {
-            turn.notice(Notice::RetentionEnforced {
-                name: name.clone(),
-                key: key.clone(),
-                value: value.clone(),
-            });
-        }
-    }
-    let configs = configs.into_iter().map(Record::Config);
-    latest_features().chain(configs).collect()
-}
-
-fn latest_features() -> impl Iterator<Item = Record> {
-    FEATURES.iter().map(|feature| {
-        Record::FeatureLevel(FeatureLevelRecord {
-            name: Str::from_static(feature.name),
-            level: *feature.levels.end(),
-            ..FeatureLevelRecord::default()
-        })
-    })
-}
-
-fn registered(request: &BrokerRegistrationRequest, tracks_elr: bool) -> Record {
+fn registered(request: &BrokerRegistrationRequest) -> Record {
     let endpoint = |listener: &Listener| BrokerEndpoint {
         name: listener.name.detach(),
         host: listener.host.detach(),
@@ -528,11 +456,7 @@ fn registered(request: &BrokerRegistrationRequest, tracks_elr: bool) -> Record {
         endpoints: request.listeners.iter().map(endpoint).collect(),
         rack: request.rack.as_ref().map(Str::detach),
         fenced: false,
-        min_insync_replicas: if tracks_elr {
-            request.min_insync_replicas
-        } else {
-            1
-        },
+        min_insync_replicas: request.min_insync_replicas,
         ..BrokerRecord::default()
     })
 }

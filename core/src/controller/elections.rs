@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use crate::command::{RECOVERY_METADATA_VERSION, Record};
+use crate::command::Record;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::image::{Image, PartitionImage};
@@ -326,9 +326,8 @@ fn changes_after_crash(
             let (isr, mut leader, mut new_leader) = decide(partition);
             let key = (topic.id, number as i32);
             let is_unverified = |id: BrokerId| {
-                let may_have_lost_records = crashed.contains(&id)
-                    && image.metadata_version() >= RECOVERY_METADATA_VERSION
-                    && !image.compared_after_crash(key).is_empty();
+                let may_have_lost_records =
+                    crashed.contains(&id) && !image.compared_after_crash(key).is_empty();
                 mutant!(LastMemberUncompared => may_have_lost_records = false);
                 image.unverified_member(key) == Some(id) || may_have_lost_records
             };

@@ -27,16 +27,16 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::command::{Command, Record, TAGGED_FIELDS_METADATA_VERSION};
+use crate::command::{Command, Record};
 use crate::effect::Effect;
 use crate::ids::{BrokerId, ConnId, MetaIndex, ProposalId};
 use crate::image::Image;
+use crate::mutant;
 use crate::protocol::Control;
 use crate::quorum::QuorumRole;
 use crate::time::{TimerId, Wall};
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::{mutant, older_releases};
 
 pub(crate) use auto_moves::watch_broker;
 pub(crate) use balance::watch_balance;
@@ -167,28 +167,21 @@ impl Controller {
         self.planned.as_deref().unwrap_or(image)
     }
 
-    /// Proposes a command, under the controller's term.
-    pub(crate) fn propose(&mut self, turn: &mut Turn<'_>, records: Vec<Record>) -> ProposalId {
+    /// Proposes a command, under the controller's term. If the feature level is below the lowest supported one, the command raises it first.
+    pub(crate) fn propose(&mut self, turn: &mut Turn<'_>, mut records: Vec<Record>) -> ProposalId {
+        records.splice(..0, upgrade::migration(turn, self.planned(turn.image)));
         let id = turn.next_proposal();
         let term = match turn.quorum {
             QuorumRole::Active { term } => term,
             QuorumRole::Follows { .. } | QuorumRole::Leaderless => turn.image.term,
         };
         let image = self.planned.get_or_insert_with(|| turn.image.clone());
-        let mut command = Command {
+        let command = Command {
             id,
             term,
             base: Some(image.index),
             records,
         };
-        // A command that founds the cluster sets the level itself.
-        if command
-            .metadata_version()
-            .unwrap_or_else(|| image.metadata_version())
-            < TAGGED_FIELDS_METADATA_VERSION
-        {
-            command.records = older_releases::downgrade_records(command.records);
-        }
         plan(image, &command);
         self.in_flight.push_back(Arc::new(command.clone()));
         assert_eq!(

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use super::Controller;
 use super::elections::change;
-use crate::command::{Record, TAGGED_FIELDS_METADATA_VERSION};
+use crate::command::Record;
 use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
@@ -176,8 +176,8 @@ impl Controller {
             .replicas
             .iter()
             .filter(|id| !replicas.contains(id));
-        let has_objects = image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-            && (image.remote_log(key.0, key.1)).is_some_and(|log| !log.segments().is_empty());
+        let has_objects =
+            (image.remote_log(key.0, key.1)).is_some_and(|log| !log.segments().is_empty());
         let may_restore_object = |id: &BrokerId| {
             self.can_restore_object(image, key, *id) || image.is_alive(*id) && !is_heard(*id)
         };

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{Controller, Ruling};
-use crate::command::{RECOVERY_METADATA_VERSION, Record, TIERING_METADATA_VERSION};
+use crate::command::Record;
 use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
@@ -112,9 +112,7 @@ fn plan_change(
         change.attempt > 0 && upload > log.decided() && (!is_full || change.segment.is_empty());
     let continues =
         change.base_offset == log.end() || log.segments().is_empty() && change.base_offset >= 0;
-    let replaced = log
-        .retained(log.find(change.base_offset))
-        .filter(|_| image.metadata_version() >= RECOVERY_METADATA_VERSION);
+    let replaced = log.retained(log.find(change.base_offset));
     let segment = RemoteSegment::unpack(&change.segment)
         .next()
         .filter(|segment| {
@@ -181,8 +179,6 @@ fn refuse_enabling(
 ) -> Option<String> {
     let why = if !config.has_remote_storage {
         "the controller has no remote.log.storage.url: set it on every node"
-    } else if image.metadata_version() < TIERING_METADATA_VERSION {
-        "the cluster's metadata version is too old: run `highwater cluster upgrade`"
     } else if is_internal(name) {
         "an internal topic cannot be tiered"
     } else if image.topics.get(name).is_some_and(|topic| {

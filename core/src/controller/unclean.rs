@@ -11,7 +11,7 @@ use core::cmp::Ordering;
 
 use super::Controller;
 use super::elections::unclean_change;
-use crate::command::{RECOVERY_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION};
+use crate::command::Record;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::{BrokerId, Epoch, Offset};
 use crate::image::{ElectedEnd, FormerLog, Image, PartitionImage, Recovering, skip_epochs};
@@ -37,10 +37,9 @@ pub(super) struct LogEnd {
     /// The leader epoch of the last batch, or -1 for a log without one.
     last_epoch: Epoch,
     offset: Offset,
-    /// Is 0 below feature level 4.
     high_watermark: Offset,
     start: Offset,
-    /// All of it is as durable as the flush policy demands. Is false below feature level 4.
+    /// All of it is as durable as the flush policy demands.
     is_stored: bool,
     /// It has been compacted, although its topic no longer is.
     was_compacted: bool,
@@ -78,7 +77,7 @@ impl LogEnd {
 pub(super) enum Candidate {
     Down,
     Failed,
-    /// Its log is still being opened, or its broker runs an older release.
+    /// Its log is still being opened.
     Unreported,
     Open(LogEnd),
 }
@@ -132,6 +131,7 @@ impl Controller {
         &self,
         image: &Image,
         key: Key,
+        is_dry_run: bool,
     ) -> Result<(Vec<Record>, String), Reject> {
         let plain = |code| Reject::new(code, String::new());
         let partition = image.partition(key.0, key.1);
@@ -150,11 +150,14 @@ impl Controller {
             }
         }
         let candidates = self.candidates(image, key, partition);
-        if image.metadata_version() >= RECOVERY_METADATA_VERSION
-            && let Some((id, _)) = candidates.iter().find(|one| one.1 == Candidate::Unreported)
-        {
+        if let Some((id, _)) = candidates.iter().find(|one| one.1 == Candidate::Unreported) {
             let why = format!("broker {id} has not reported its log yet: try again");
-            return Err(Reject::new(ErrorCode::EligibleLeadersNotAvailable, why));
+            // Only our own command asks for a dry run, and it waits for this code. Kafka's tools know the other.
+            let code = match is_dry_run {
+                true => ErrorCode::BrokerNotAvailable,
+                false => ErrorCode::EligibleLeadersNotAvailable,
+            };
+            return Err(Reject::new(code, why));
         }
         let leader = self.best(image, key, partition, &candidates);
         let leader = leader.ok_or_else(|| plain(ErrorCode::EligibleLeadersNotAvailable))?;
@@ -205,9 +208,6 @@ impl Controller {
     ///   apply to a recovery's election, or while a node reports later metadata.
     pub(super) fn elect_compared(&self, turn: &mut Turn<'_>, broker: BrokerId) -> Vec<Record> {
         let (image, config) = (self.planned(turn.image), turn.config);
-        if image.metadata_version() < RECOVERY_METADATA_VERSION {
-            return Vec::new();
-        }
         let has_later_metadata = turn.later_metadata_nodes().next().is_some();
         let elect = |&key: &Key| {
             let (name, topic) = image.topic_by_id(key.0)?;
@@ -230,7 +230,7 @@ impl Controller {
             if !(is_recovered || is_enabled) || partition.has_restarted_empty() || needs_no_loss {
                 return None;
             }
-            let (records, outcome) = self.plan_unclean(image, key).ok()?;
+            let (records, outcome) = self.plan_unclean(image, key, false).ok()?;
             if !is_recovered {
                 turn.notice(Notice::UncleanElection {
                     partition: folder(name, key.1).into(),
@@ -301,9 +301,7 @@ fn election(
             _ => None,
         });
     let raised_epoch = raised_epoch.max().unwrap_or(0);
-    if image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-        && (end != image.elected_end(key) || raised_epoch > 0)
-    {
+    if end != image.elected_end(key) || raised_epoch > 0 {
         records.push(Record::ElectedEnd(ElectedEndRecord {
             topic_id: key.0,
             partition: key.1,

@@ -5,7 +5,6 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::unanswered;
-use crate::command::SECURITY_METADATA_VERSION;
 use crate::controller::{Changes, Controller, Ruling};
 use crate::error::{ErrorCode, Reject};
 use crate::protocol::{Control, Decided, Response};
@@ -25,33 +24,19 @@ use crate::wire::generated::{
 
 const NO_AUTHORIZER: Str =
     Str::from_static("no authorizer is configured: set authorizer.class.name on every node");
-const NOT_UPGRADED: Str =
-    Str::from_static("this needs highwater.metadata.version 2: run `highwater cluster upgrade`");
 
 /// The most comparisons of a filter with an ACL, and the most matches, in one DeleteAcls. The controller does nothing else meanwhile.
 const MAX_COMPARISONS: usize = 20_000_000;
 const MAX_MATCHES: usize = 10_000;
 
-/// Returns the response to a change of ACLs, credentials or quotas that this cluster cannot make.
+/// Returns the response to a change of ACLs, if this node has no authorizer.
 pub(crate) fn unavailable(turn: &Turn<'_>, request: &Control, version: i16) -> Option<Response> {
     let is_acl = matches!(request, Control::CreateAcls(_) | Control::DeleteAcls(_));
-    let is_security = is_acl
-        || matches!(
-            request,
-            Control::AlterClientQuotas(_) | Control::AlterUserScramCredentials(_)
-        );
-    let (code, why) = if is_acl && turn.config.authorizer.is_none() {
-        (ErrorCode::SecurityDisabled, NO_AUTHORIZER)
-    } else if is_security
-        && turn.has_caught_up
-        && turn.image.metadata_version() < SECURITY_METADATA_VERSION
-    {
-        (ErrorCode::UnsupportedVersion, NOT_UPGRADED)
-    } else {
+    if !is_acl || turn.config.authorizer.is_some() {
         return None;
-    };
+    }
     let mut response = unanswered(request, version);
-    response.refuse(code);
+    response.refuse(ErrorCode::SecurityDisabled);
     let messages: Vec<_> = match &mut response {
         Response::CreateAcls(body) => body
             .results
@@ -63,21 +48,11 @@ pub(crate) fn unavailable(turn: &Turn<'_>, request: &Control, version: i16) -> O
             .iter_mut()
             .map(|row| &mut row.error_message)
             .collect(),
-        Response::AlterClientQuotas(body) => body
-            .entries
-            .iter_mut()
-            .map(|row| &mut row.error_message)
-            .collect(),
-        Response::AlterUserScramCredentials(body) => body
-            .results
-            .iter_mut()
-            .map(|row| &mut row.error_message)
-            .collect(),
         _ => Vec::new(),
     };
     messages
         .into_iter()
-        .for_each(|message| *message = Some(why.clone()));
+        .for_each(|message| *message = Some(NO_AUTHORIZER));
     Some(response)
 }
 

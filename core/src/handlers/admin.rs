@@ -224,7 +224,7 @@ pub(crate) fn elect_leaders(
                 let elected = match id {
                     None => Err(plain(ErrorCode::UnknownTopicOrPartition)),
                     Some(id) if request.election_type == UNCLEAN || is_dry_run => controller
-                        .plan_unclean(image, (id, number))
+                        .plan_unclean(image, (id, number), is_dry_run)
                         .map(|(records, text)| {
                             outcome = is_dry_run.then(|| text.into());
                             records
@@ -389,10 +389,6 @@ pub(crate) fn unregister_broker(
         }
         _ => {
             let mut records = unregistered(image, id);
-            turn.evidence
-                .own
-                .later_metadata
-                .retain(|node| *node != id.0);
             records.push(Record::RemoveBroker(RemoveBrokerRecord {
                 broker_id: id.0,
                 ..RemoveBrokerRecord::default()

@@ -56,9 +56,9 @@ pub(crate) fn api_versions(
     }
     let (config, image) = (turn.config, turn.image);
     let mut api_keys: Vec<ApiVersion> = APIS.iter().map(row).collect();
-    // Some clients choose the consumer protocol because it is listed. A node that has no metadata yet cannot tell, and lists it.
+    // Some clients choose the consumer protocol because it is listed.
     let groups = &config.consumer_groups;
-    if !groups.is_enabled || image.cluster_id.is_some() && groups.why_unavailable(image).is_some() {
+    if !groups.is_enabled {
         let keys = [
             ConsumerGroupHeartbeatRequest::API_KEY,
             ConsumerGroupDescribeRequest::API_KEY,
@@ -66,7 +66,7 @@ pub(crate) fn api_versions(
         api_keys.retain(|row| !keys.contains(&row.api_key));
     }
     let groups = &config.streams_groups;
-    if !groups.is_enabled || image.cluster_id.is_some() && groups.why_unavailable(image).is_some() {
+    if !groups.is_enabled {
         let keys = [
             StreamsGroupHeartbeatRequest::API_KEY,
             StreamsGroupDescribeRequest::API_KEY,

@@ -73,7 +73,7 @@ fn validate(
     request: &ConsumerGroupHeartbeatRequest,
 ) -> Result<(), Reject> {
     let settings = &context.config.consumer_groups;
-    if let Some(why) = settings.why_unavailable(context.image) {
+    if let Some(why) = settings.why_unavailable() {
         return Err(Reject::new(ErrorCode::UnsupportedVersion, why));
     }
     let is_blank = |text: &Str| text.trim().is_empty();
@@ -146,11 +146,7 @@ pub(crate) fn consumer_group_describe(
     let context = Context::of(turn);
     let mut logs = BTreeSet::new();
     let mut describe = |name: &Str| {
-        if let Some(why) = context
-            .config
-            .consumer_groups
-            .why_unavailable(context.image)
-        {
+        if let Some(why) = context.config.consumer_groups.why_unavailable() {
             return Err(Reject::new(ErrorCode::UnsupportedVersion, why));
         }
         if name.is_empty() {

@@ -4,7 +4,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
-use crate::command::{REASSIGNMENT_METADATA_VERSION, Record};
 use crate::controller::{Changes, Controller, Ruling};
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
@@ -23,7 +22,6 @@ use crate::wire::generated::{
 };
 use crate::wire::{Str, Uuid};
 
-/// The first reassignment in an upgraded cluster also raises its metadata version, if all brokers support that.
 pub(crate) fn alter_partition_reassignments(
     controller: &mut Controller,
     turn: &mut Turn<'_>,
@@ -31,8 +29,6 @@ pub(crate) fn alter_partition_reassignments(
 ) -> Ruling<AlterPartitionReassignmentsResponse> {
     let mut response = request.unanswered(0);
     let image = controller.planned(turn.image);
-    let upgrade = (image.metadata_version() < REASSIGNMENT_METADATA_VERSION)
-        .then(|| controller.plan_metadata_version(turn, REASSIGNMENT_METADATA_VERSION));
     let (mut changes, mut seen) = (Changes::new(false), BTreeSet::new());
     for (topic, rows) in request.topics.iter().zip(&mut response.responses) {
         for (partition, row) in topic.partitions.iter().zip(&mut rows.partitions) {
@@ -48,26 +44,16 @@ pub(crate) fn alter_partition_reassignments(
                 let Some(target) = &partition.replicas else {
                     return controller.plan_cancellation((image, turn.config), key);
                 };
-                let records = controller.plan_reassignment(
+                controller.plan_reassignment(
                     (image, turn.config),
                     key,
                     target,
                     request.allow_replication_factor_change,
-                )?;
-                match &upgrade {
-                    Some(Err(why)) if !records.is_empty() => {
-                        Err(Reject::new(ErrorCode::UnsupportedVersion, why.as_str()))
-                    }
-                    _ => Ok(records),
-                }
+                )
             });
         }
     }
-    let mut records: Vec<Record> = changes.records();
-    if let Some(Ok(level)) = upgrade.filter(|_| !records.is_empty()) {
-        records.insert(0, level);
-    }
-    (response, controller.maybe_propose(turn, records))
+    (response, controller.maybe_propose(turn, changes.records()))
 }
 
 fn find(image: &Image, name: &Str, number: i32) -> Result<(Uuid, i32), Reject> {

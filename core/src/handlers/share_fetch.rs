@@ -160,7 +160,7 @@ fn submit(
         fields.member.clone().unwrap_or_default(),
     );
     let mut seen = BTreeSet::new();
-    let checked = check_group(turn.image, &group)
+    let checked = check_group(&group)
         .and_then(|()| check_member(&member))
         .and_then(|()| {
             let is_unique = fields.partitions.iter().all(|one| seen.insert(one.key));

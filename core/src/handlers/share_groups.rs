@@ -13,7 +13,7 @@ use crate::handlers::operations;
 use crate::image::Image;
 use crate::protocol::{Asked, Response};
 use crate::replica::ReplicaTable;
-use crate::share::{MAX_ID_LEN, STATE_BYTES, why_unavailable};
+use crate::share::{MAX_ID_LEN, STATE_BYTES};
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::share_group_describe_response::{
@@ -29,10 +29,7 @@ use crate::wire::generated::{
 const MAX_TOPICS: usize = 4096;
 
 /// Checks what all requests about a share group have in common.
-pub(super) fn check_group(image: &Image, group: &str) -> Result<(), Reject> {
-    if let Some(why) = why_unavailable(image) {
-        return Err(Reject::new(ErrorCode::UnsupportedVersion, why));
-    }
+pub(super) fn check_group(group: &str) -> Result<(), Reject> {
     if group.trim().is_empty() || group.len() > MAX_ID_LEN {
         return Err(Reject::new(
             ErrorCode::InvalidGroupId,
@@ -64,7 +61,7 @@ pub(crate) fn share_group_heartbeat(
     request: &ShareGroupHeartbeatRequest,
 ) {
     let context = Context::of(turn);
-    let decided = validate(turn.image, request).and_then(|()| {
+    let decided = validate(request).and_then(|()| {
         let decided = coordinators.decide(turn, replicas, &request.group_id, |groups, fx| {
             groups.share_heartbeat(context, asked, request, fx)
         });
@@ -75,8 +72,8 @@ pub(crate) fn share_group_heartbeat(
     }
 }
 
-fn validate(image: &Image, request: &ShareGroupHeartbeatRequest) -> Result<(), Reject> {
-    check_group(image, &request.group_id)?;
+fn validate(request: &ShareGroupHeartbeatRequest) -> Result<(), Reject> {
+    check_group(&request.group_id)?;
     check_member(&request.member_id)?;
     // librdkafka can send such a join, as it can to a consumer group.
     if request.member_epoch == 0 && request.subscribed_topic_names.is_none() {
@@ -118,7 +115,7 @@ pub(crate) fn share_group_describe(
 ) {
     let mut logs = BTreeSet::new();
     let mut describe = |name: &Str| {
-        check_group(turn.image, name)?;
+        check_group(name)?;
         let coordinator = coordinators
             .of(turn, replicas, name)
             .map_err(|code| Reject::new(code, ""))?;

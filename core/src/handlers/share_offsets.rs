@@ -48,7 +48,7 @@ pub(crate) fn describe_share_group_offsets(
             group_id: group.group_id.detach(),
             ..Default::default()
         };
-        let found = check_group(turn.image, &group.group_id).and_then(|()| {
+        let found = check_group(&group.group_id).and_then(|()| {
             coordinators
                 .of(turn, replicas, &group.group_id)
                 .map_err(|code| Reject::new(code, ""))
@@ -233,7 +233,7 @@ pub(crate) fn list_share_records(
     request: &ListShareRecordsRequest,
 ) -> Response {
     let list = || {
-        check_group(turn.image, &request.group_id)?;
+        check_group(&request.group_id)?;
         let coordinator = coordinators
             .of(turn, replicas, &request.group_id)
             .map_err(|code| Reject::new(code, ""))?;
@@ -292,7 +292,7 @@ fn change(
     decide: impl FnOnce(&mut Groups, &mut Effects) -> Result<Response, Reject>,
 ) {
     let refused = |reject: Reject| refused(reject.code.code(), message_of(reject));
-    let decided = check_group(turn.image, group).and_then(|()| {
+    let decided = check_group(group).and_then(|()| {
         let decided = coordinators.decide(turn, replicas, group, |groups, fx| {
             let response = decide(groups, fx).unwrap_or_else(refused);
             fx.committed.push((asked.id, response));

@@ -115,7 +115,7 @@ pub(crate) fn on_internal_topics(
 }
 
 fn validate(context: Context<'_>, request: &StreamsGroupHeartbeatRequest) -> Result<(), Reject> {
-    if let Some(why) = context.config.streams_groups.why_unavailable(context.image) {
+    if let Some(why) = context.config.streams_groups.why_unavailable() {
         return Err(Reject::new(ErrorCode::UnsupportedVersion, why));
     }
     let is_blank = |text: &Str| text.trim().is_empty();
@@ -185,7 +185,7 @@ pub(crate) fn streams_group_describe(
 ) {
     let mut logs = BTreeSet::new();
     let mut describe = |name: &Str| {
-        if let Some(why) = turn.config.streams_groups.why_unavailable(turn.image) {
+        if let Some(why) = turn.config.streams_groups.why_unavailable() {
             return Err(Reject::new(ErrorCode::UnsupportedVersion, why));
         }
         if name.is_empty() {

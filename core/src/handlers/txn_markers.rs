@@ -10,7 +10,6 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::fetch::check_epoch;
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::coordinator::{BUMPED, Coordinators, Groups, reply_committed};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId};
@@ -63,8 +62,7 @@ pub(crate) fn write_txn_markers(
         Origin::Client => Ok(()),
     };
     // The coordinator stores them as evidence against a rollback.
-    let reports_positions = asked.client.origin == Origin::Broker
-        && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION;
+    let reports_positions = asked.client.origin == Origin::Broker;
     let mut logs = BTreeSet::new();
     let mut response = WriteTxnMarkersResponse::default();
     for marker in &request.markers {

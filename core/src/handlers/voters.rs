@@ -3,7 +3,6 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::command::{MEMBERSHIP_METADATA_VERSION, METADATA_VERSION};
 use crate::controller::Ruling;
 use crate::effect::Effect;
 use crate::error::{ErrorCode, Reject};
@@ -83,12 +82,6 @@ fn check_cluster(turn: &Turn<'_>, named: Option<&str>) -> Result<(), Reject> {
             ErrorCode::InconsistentClusterId,
             format!("the request names another cluster than {ours}"),
         ));
-    }
-    if turn.image.metadata_version() < MEMBERSHIP_METADATA_VERSION {
-        let why = format!(
-            "changing the voters needs {METADATA_VERSION} {MEMBERSHIP_METADATA_VERSION}: run `highwater cluster upgrade`"
-        );
-        return Err(Reject::new(ErrorCode::UnsupportedVersion, why));
     }
     Ok(())
 }

@@ -90,7 +90,6 @@ pub const TOPIC_COUNT: &str = "highwater.status.topic.count";
 pub const TRANSACTION_COUNT: &str = "highwater.status.transaction.count";
 
 /// The `election_type` of an ElectLeaders request that changes nothing. Each result's message describes the unclean election.
-/// It needs [`RECOVERY_METADATA_VERSION`](crate::metadata::RECOVERY_METADATA_VERSION).
 pub const DESCRIBE_UNCLEAN_ELECTION: i8 = 101;
 
 /// A voter counts as silent if the active controller has not heard from it for this long. A standby controller reports every 500 ms.

@@ -75,8 +75,7 @@ impl Image {
 
     /// Returns true if a broker's bookmark of `index` has yet to be recorded.
     pub(crate) fn is_new_bookmark(&self, broker: BrokerId, index: MetaIndex) -> bool {
-        self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-            && (1..=self.index.0).contains(&index.0)
+        (1..=self.index.0).contains(&index.0)
             && (self.lineage.bookmarks.get(&broker))
                 .is_none_or(|known| known.is_replaced || known.index < index)
     }

@@ -10,13 +10,14 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::state::Image;
-use crate::command::{
-    ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION,
-};
+use crate::command::{RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
 use crate::ids::BrokerId;
 use crate::mutant;
 use crate::wire::Uuid;
+
+/// The feature level from which eligible leader replicas are tracked. A replay of older commands must not add any.
+const ELR_METADATA_VERSION: i16 = 2;
 
 /// A topic id and a partition number.
 type Key = (Uuid, i32);
@@ -68,12 +69,11 @@ impl Image {
         all.copied().filter(move |id| !isr.contains(id))
     }
 
-    /// Returns the replicas whose logs are compared with that of a last ISR member that has crashed: the complete ones, or from feature
-    /// level 4 on all others if none is complete.
+    /// Returns the replicas whose logs are compared with that of a last ISR member that has crashed: the complete ones, or all others
+    /// if none is complete.
     pub(crate) fn compared_after_crash(&self, key: Key) -> Vec<BrokerId> {
         let mut ids = Vec::from_iter(self.complete_outside_isr(key));
         if ids.is_empty()
-            && self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
             && let Some(partition) = self.partition(key.0, key.1)
         {
             let is_other =
@@ -171,10 +171,9 @@ impl Image {
         }
     }
 
-    /// Returns false if the controller did not take a broker's registration for a restart after a controlled shutdown.
-    pub(crate) fn may_have_started_cleanly(&self, broker: BrokerId) -> bool {
-        self.metadata_version() < RECOVERY_METADATA_VERSION
-            || self.eligible.clean_starts.contains(&broker)
+    /// Returns true if the controller took a broker's registration for a restart after a controlled shutdown.
+    pub(crate) fn has_started_cleanly(&self, broker: BrokerId) -> bool {
+        self.eligible.clean_starts.contains(&broker)
     }
 
     /// A broker has registered or is unregistered.

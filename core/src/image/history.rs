@@ -256,7 +256,7 @@ impl Image {
             return false;
         }
         let Some(shared) = former.last_index_within(&self.all_runs()) else {
-            // A recovery below feature level 4 keeps no history, but the level never falls.
+            // A recovery of metadata below feature level 4 keeps no history, but the level never falls.
             return former.metadata_version() > self.metadata_version()
                 || former.cluster_id != self.cluster_id && self.lacks_partitions_of(former);
         };

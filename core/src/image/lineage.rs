@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use super::bookmarks::Bookmark;
 use super::recovery_point::RecoveryPoint;
 use super::state::{Image, PartitionImage, partition_mut};
-use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
+use crate::command::{METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
 use crate::ids::{BrokerId, Epoch, Offset, ProposalId};
 use crate::names::TRANSACTIONS_TOPIC;
@@ -281,7 +281,9 @@ impl Image {
             },
         };
         let former = self.cluster_id.replace(cluster_id).unwrap_or_default();
-        let level = self.metadata_version().max(RECOVERY_METADATA_VERSION);
+        let level = self
+            .metadata_version()
+            .max(crate::command::MIN_METADATA_VERSION);
         self.features.insert(METADATA_VERSION.into(), level);
         self.next_producer_id = (self.next_producer_id + SKIPPED_PRODUCER_IDS).max(seconds << 24);
         if let Some(topic) = self.topics.get_mut(&TRANSACTIONS_TOPIC) {

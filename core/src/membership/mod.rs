@@ -10,7 +10,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::command::{FEATURES, LATEST_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
+use crate::command::{FEATURES, LATEST_METADATA_VERSION};
+use crate::mutant;
 use crate::protocol::Control;
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
@@ -21,7 +22,6 @@ use crate::wire::generated::broker_heartbeat_request::{
 use crate::wire::generated::broker_registration_request::{Feature, Listener};
 use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
 use crate::wire::{Str, Uuid};
-use crate::{mutant, older_releases};
 
 pub(crate) use gone::Gone;
 pub(crate) use session::{Session, on_over as on_session_over};
@@ -80,17 +80,14 @@ impl Session {
             let Some(incarnations) = self.listed_incarnations(turn) else {
                 return;
             };
-            let mut request = registration(turn, incarnations, &self.earlier_bookmarks);
-            if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
-                older_releases::downgrade_registration(&mut request);
-            }
+            let request = registration(turn, incarnations, &self.earlier_bookmarks);
             turn.ask_controller(Call::Register, 4, Control::BrokerRegistration(request));
         }
     }
 
     /// Tells the active controller that this broker is alive, and whether it wants to stop.
     pub(crate) fn send_heartbeat(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
-        let mut request = BrokerHeartbeatRequest {
+        let request = BrokerHeartbeatRequest {
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
             electable_logs: electable_logs(turn, replicas),
@@ -106,9 +103,6 @@ impl Session {
                 .unwrap_or_default(),
             ..heartbeat(turn, turn.own_epoch())
         };
-        if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
-            older_releases::downgrade_heartbeat(&mut request);
-        }
         if !turn.calls.any(|call| *call == Call::Heartbeat) {
             self.on_heartbeat_sent(turn);
         }

@@ -160,7 +160,6 @@ impl Session {
         before: QuorumRole,
     ) {
         turn.evidence.relayed = SuspectNodes::default();
-        turn.evidence.own.later_metadata.clear();
         // A controller-only node leads no partition, and has nothing to doubt unless it is active.
         if turn.is_controller() || !turn.config.is_broker {
             self.on_own_command(turn, replicas);

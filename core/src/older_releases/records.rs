@@ -1,14 +1,10 @@
 //! Four changes of the metadata were *annotations*: config records with a resource type that Kafka does not have, and text as fields.
 
 use alloc::borrow::Cow;
-use alloc::format;
-use alloc::string::{String, ToString};
-use alloc::vec::Vec;
-use core::mem::take;
 
 use crate::command::Record;
+use crate::wire::Uuid;
 use crate::wire::generated::{ConfigRecord, LastCopyLostRecord};
-use crate::wire::{Str, Uuid};
 
 const ANNOTATION: i8 = 127;
 
@@ -19,58 +15,11 @@ const CLEAN_START: &str = "clean.start";
 const OLD_COPY: &str = "old.copy";
 const LAST_COPY_LOST: &str = "last.copy.lost";
 
-fn annotation(name: &'static str, resource: String, value: String) -> Record {
-    Record::Config(ConfigRecord {
-        resource: resource.into(),
-        name: Str::from_static(name),
-        value: Some(value.into()),
-        resource_type: ANNOTATION,
-        ..ConfigRecord::default()
-    })
-}
-
 fn as_annotation(record: &Record) -> Option<&ConfigRecord> {
     match record {
         Record::Config(config) if config.resource_type == ANNOTATION => Some(config),
         _ => None,
     }
-}
-
-/// Replaces the fields and records of level 4 by annotations.
-pub(crate) fn downgrade_records(records: Vec<Record>) -> Vec<Record> {
-    let mut old = Vec::with_capacity(records.len());
-    for mut record in records {
-        let mut after = None;
-        match &mut record {
-            Record::Cluster(cluster) => {
-                after = (cluster.configured_id.take())
-                    .map(|id| annotation(CLUSTER_ID, String::new(), id.to_string()));
-            }
-            Record::Broker(broker) => {
-                for (name, flag) in [
-                    (CLEAN_START, &mut broker.clean_start),
-                    (OLD_COPY, &mut broker.old_copy),
-                ] {
-                    old.extend(
-                        take(flag)
-                            .then(|| annotation(name, broker.broker_id.to_string(), String::new())),
-                    );
-                }
-            }
-            Record::LastCopyLost(lost) => {
-                let resource = format!("{} {}", lost.topic_id, lost.partition);
-                record = annotation(
-                    LAST_COPY_LOST,
-                    resource,
-                    format!("{} {}", lost.holder, lost.broker_id),
-                );
-            }
-            _ => {}
-        }
-        old.push(record);
-        old.extend(after);
-    }
-    old
 }
 
 /// Replaces the annotations of one command by the fields and records of level 4.

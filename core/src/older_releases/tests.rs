@@ -3,18 +3,16 @@ use alloc::vec::Vec;
 
 use super::*;
 use crate::command::Record;
-use crate::wire::generated::broker_heartbeat_request::{CorruptLog, ElectableLog, LeaderlessLog};
+use crate::wire::Uuid;
 use crate::wire::generated::{
-    BrokerHeartbeatRequest, BrokerRecord, BrokerRegistrationRequest, ClusterRecord,
-    LastCopyLostRecord,
+    BrokerRecord, BrokerRegistrationRequest, ClusterRecord, ConfigRecord, LastCopyLostRecord,
 };
-use crate::wire::{Uuid, generated};
 
 const A: Uuid = Uuid([1; 16]);
 const B: Uuid = Uuid([2; 16]);
 
 #[test]
-fn records_of_level_4_become_the_annotations_of_level_3_and_back() {
+fn the_annotations_of_level_3_become_the_records_of_level_4() {
     let broker = |broker_id, clean_start, old_copy| {
         Record::Broker(BrokerRecord {
             broker_id,
@@ -38,89 +36,42 @@ fn records_of_level_4_become_the_annotations_of_level_3_and_back() {
         broker(2, false, true),
         broker(3, false, false),
     ]);
-    let old = downgrade_records(new.clone());
-    let shown = old.iter().map(|record| match record {
-        Record::Config(config) => format!(
-            "{} {}={}",
-            config.name,
-            config.resource,
-            config.value.as_deref().unwrap()
-        ),
-        Record::Broker(broker) if !broker.clean_start && !broker.old_copy => {
-            format!("broker {}", broker.broker_id)
-        }
+    let annotation = |name: &str, resource: &str, value: &str| {
+        Record::Config(ConfigRecord {
+            name: name.into(),
+            resource: resource.into(),
+            value: Some(value.into()),
+            resource_type: 127,
+        })
+    };
+    let old = [
         Record::Cluster(ClusterRecord {
+            cluster_id: A,
             configured_id: None,
-            ..
-        }) => "cluster".into(),
-        other => panic!("0.3.0 does not know all of {other:?}"),
-    });
-    let lost = format!("last.copy.lost {A} 3={B} 2");
-    assert_eq!(
-        Vec::from_iter(shown),
-        [
-            "cluster",
-            "cluster.id =shop",
-            &lost,
-            "clean.start 1=",
-            "broker 1",
-            "old.copy 2=",
-            "broker 2",
-            "broker 3"
-        ]
-    );
+        }),
+        annotation("cluster.id", "", "shop"),
+        annotation("last.copy.lost", &format!("{A} 3"), &format!("{B} 2")),
+        annotation("clean.start", "1", ""),
+        broker(1, false, false),
+        annotation("old.copy", "2", ""),
+        broker(2, false, false),
+        broker(3, false, false),
+    ];
     assert_eq!(upgrade_records(&old), new);
     assert_eq!(upgrade_records(&new), new);
 }
 
 #[test]
-fn a_heartbeat_survives_the_struct_of_0_3_0() {
-    let new = BrokerHeartbeatRequest {
-        electable_logs: Vec::from([ElectableLog {
-            topic_id: A,
-            partition: 1,
-            partition_epoch: 0,
-        }]),
-        corrupt_logs: Vec::from([CorruptLog {
-            topic_id: A,
-            partition: 2,
-        }]),
-        leaderless_logs: Vec::from([LeaderlessLog {
-            was_compacted: false,
-            high_watermark: 0,
-            start_offset: 0,
-            is_stored: false,
-            topic_id: B,
-            partition: 3,
-            leader_epoch: 4,
-            last_epoch: -1,
-            end_offset: 5,
-        }]),
-        proposed_store_id: B,
-        ..Default::default()
-    };
-    for is_downgraded in [true, false] {
-        let mut sent = new.clone();
-        if is_downgraded {
-            downgrade_heartbeat(&mut sent);
-            sent = generated::BrokerHeartbeatRequest::from(sent).into();
-        }
-        upgrade_heartbeat(&mut sent);
-        assert_eq!(sent, new);
-    }
-}
-
-#[test]
-fn a_registration_survives_the_struct_of_0_3_0() {
+fn a_registration_may_list_its_incarnations_as_directories() {
     let new = BrokerRegistrationRequest {
         log_dirs: Vec::from([A]),
         previous_incarnations: Vec::from([B, B]),
         ..Default::default()
     };
-    let mut sent = new.clone();
-    downgrade_registration(&mut sent);
-    sent = generated::BrokerRegistrationRequest::from(sent).into();
-    assert_eq!(sent.log_dirs, [A, B, B]);
+    let mut sent = BrokerRegistrationRequest {
+        log_dirs: Vec::from([A, B, B]),
+        ..Default::default()
+    };
     upgrade_registration(&mut sent);
     assert_eq!(sent, new);
 }

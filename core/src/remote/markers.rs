@@ -24,8 +24,8 @@ pub(crate) enum Marker {
     Store(Uuid),
     /// A broker has used the directory with metadata at this point of its history.
     ///
-    /// The broker's id gives each key one writer. Release 0.3.0 reads only the form without an id, so one broker writes that too.
-    /// Each form is pruned by itself, so the latest markers of the two may be from different runs of one history.
+    /// The broker's id gives each key one writer. Stores of 0.5.0 and earlier also have the form without an id. Those
+    /// releases prune each form by itself, so the latest markers of the two may be from different runs of one history.
     History(Position, Option<BrokerId>),
     /// The cluster with this id reads objects from the directory.
     Reader(Uuid),

@@ -43,8 +43,8 @@ pub(crate) use block::{decode_progress, encode_progress, list_unfinished};
 pub use deliveries::{AckType, Admitted, Clocks, DeadRecord, Deliveries, Policy};
 pub(crate) use requests::{ShareRequest, SharedPartition};
 pub(crate) use responses::share_refused;
+pub(crate) use settings::GroupConfig;
 pub use settings::MAX_DELIVERY_LIMIT;
-pub(crate) use settings::{GroupConfig, why_unavailable};
 pub(crate) use writer::STATE_BYTES;
 
 pub use crate::config::{Bounded, ShareGroupSettings};

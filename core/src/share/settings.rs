@@ -6,7 +6,6 @@ use alloc::string::String;
 
 use super::deliveries::Policy;
 use super::routing::Routing;
-use crate::command::SHARE_GROUPS_METADATA_VERSION;
 use crate::config::{Bounded, ShareGroupSettings};
 use crate::image::{Image, ResourceType};
 use crate::wire::Str;
@@ -94,13 +93,6 @@ impl ShareGroupSettings {
             _ => Ok(()),
         }
     }
-}
-
-/// Returns why this cluster does not serve share groups, or `None` if it does.
-pub(crate) fn why_unavailable(image: &Image) -> Option<&'static str> {
-    // An older release would skip the group's records if it became the coordinator.
-    (image.metadata_version() < SHARE_GROUPS_METADATA_VERSION)
-        .then_some("share groups need feature level 2: run `highwater cluster upgrade`")
 }
 
 /// `share.auto.offset.reset`: where a group starts in a partition that it has not read before.

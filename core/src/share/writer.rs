@@ -12,7 +12,6 @@ use super::block::{decode_progress, encode_progress};
 use super::group::Group;
 use super::partition::{Phase, RETRY_MS, SharePartition};
 use super::{Context, Deliveries};
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::limit_cap::LimitCap;
@@ -151,10 +150,7 @@ impl Group {
         cx: &mut Context<'_, '_>,
         response: Option<Response>,
     ) {
-        if core::mem::take(&mut self.writer.has_load)
-            && response.is_none()
-            && cx.turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-        {
+        if core::mem::take(&mut self.writer.has_load) && response.is_none() {
             cx.turn.calls.lost_share_loads += 1;
         }
         let results = match response {

@@ -42,7 +42,7 @@ pub(crate) struct SuspectNodes {
     pub(crate) went_back: Vec<i32>,
     /// The nodes of another cluster.
     pub(crate) foreign: Vec<i32>,
-    /// The nodes that report [`Sign::LaterMetadata`], until the metadata has that. Below feature level 4 it never does.
+    /// The nodes that report [`Sign::LaterMetadata`], until the metadata has that.
     pub(crate) later_metadata: Vec<i32>,
 }
 
@@ -71,7 +71,7 @@ impl Evidence {
         me: BrokerId,
     ) -> impl Iterator<Item = BrokerId> {
         let recorded = image.later_metadata_nodes().iter().copied();
-        let heard = (self.own.later_metadata.iter()).chain(&self.relayed.later_metadata);
+        let heard = self.relayed.later_metadata.iter();
         recorded
             .chain(heard.copied().map(BrokerId))
             .chain(self.has_own_later_metadata().then_some(me))

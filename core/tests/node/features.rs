@@ -2,13 +2,15 @@
 
 use highwater_core::api::{Body, Reply, Response};
 use highwater_core::metadata::{
-    Command, LATEST_METADATA_VERSION, METADATA_VERSION, Record, TRANSACTION_VERSION,
+    Command, LATEST_METADATA_VERSION, METADATA_VERSION, MIN_METADATA_VERSION, Record,
+    TRANSACTION_VERSION,
 };
 use highwater_core::wire::WireError;
+use highwater_core::wire::generated::update_features_request::FeatureUpdateKey;
 use highwater_core::wire::generated::{
-    ApiVersionsRequest, BrokerRegistrationRequest, FeatureLevelRecord,
+    ApiVersionsRequest, BrokerRegistrationRequest, FeatureLevelRecord, UpdateFeaturesRequest,
 };
-use highwater_core::{BrokerId, ErrorCode, ProposalId};
+use highwater_core::{BrokerId, ErrorCode, Event, MetaEvent, ProposalId, QuorumRole};
 
 use crate::alone::Alone;
 
@@ -70,5 +72,58 @@ fn a_feature_with_minimum_zero_is_listed_from_version_4_on() {
         let is_listed = |name: &str| supported.iter().any(|feature| *feature.name == *name);
         assert!(is_listed(METADATA_VERSION));
         assert_eq!(is_listed(TRANSACTION_VERSION), expected, "v{version}");
+    }
+}
+
+/// The other broker is registered, and never returns.
+#[test]
+fn the_first_command_raises_stored_metadata_to_the_floor() {
+    for (level, refusals) in [(1, 0), (2, 0), (3, 0), (3, 1)] {
+        let mut old = Alone::new();
+        old.register(OTHER);
+        old.set_feature_level(level);
+        let mut alone = old.restart_as(QuorumRole::Leaderless);
+        let stored = alone.history.len();
+        alone.refuse = refusals;
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 1 })));
+        alone.fire(highwater_core::TimerId::Heartbeat);
+        let raise = Record::FeatureLevel(FeatureLevelRecord {
+            name: METADATA_VERSION.into(),
+            level: MIN_METADATA_VERSION,
+        });
+        let applied = alone.history[stored..]
+            .iter()
+            .find(|command| command.base == Some(old.node.image().index));
+        assert_eq!(applied.expect("a command").records[0], raise);
+        assert_eq!(alone.node.image().metadata_version(), MIN_METADATA_VERSION);
+        assert_eq!(
+            alone.node.partitions().count(),
+            1,
+            "the broker has registered"
+        );
+    }
+}
+
+#[test]
+fn an_operator_raises_the_level_only_once_every_broker_supports_it() {
+    let mut alone = Alone::with(|config| config.initial_metadata_version = MIN_METADATA_VERSION);
+    alone.register(OTHER);
+    for (supported, expected) in [(None, 4), (Some(4), 4), (Some(5), 5)] {
+        if let Some(level) = supported {
+            let heartbeat =
+                alone.heartbeat_of(OTHER, |request| request.max_metadata_version = level);
+            alone.ask_as_broker(2, heartbeat);
+        }
+        let update = FeatureUpdateKey {
+            feature: METADATA_VERSION.into(),
+            max_version_level: 5,
+            ..FeatureUpdateKey::default()
+        };
+        let request = UpdateFeaturesRequest {
+            feature_updates: vec![update],
+            ..UpdateFeaturesRequest::default()
+        };
+        alone.ask(1, Body::from(request));
+        assert_eq!(alone.node.image().metadata_version(), expected);
     }
 }

@@ -206,12 +206,3 @@ fn a_delayed_copy_of_an_offset_replaces_nothing_newer() {
     assert!(alter(alone, EPOCH, Some("1")) && !alter(alone, EPOCH, Some("1")));
     assert!(promote(alone) && !commit(alone, "other", later));
 }
-
-#[test]
-fn a_mirror_needs_feature_level_4() {
-    let mut alone = Alone::new();
-    alone.set_feature_level(3);
-    alone.ask(5, delete("t"));
-    alone.ask(7, create_with("t", 1, 1, &[(SOURCE, "cluster/topic")]));
-    assert!(!alone.node.image().topics.contains_key("t"));
-}

@@ -68,10 +68,13 @@ impl Connection {
         let exchange = async {
             let started = clock::mono();
             let handshake = self
-                .call(SaslHandshakeRequest {
-                    mechanism: Str::from_static(login.mechanism().name()),
-                    ..Default::default()
-                })
+                .call(
+                    SaslHandshakeRequest {
+                        mechanism: Str::from_static(login.mechanism().name()),
+                        ..Default::default()
+                    },
+                    VERSION,
+                )
                 .await?;
             let (nonce, now_ms) = (entropy::bytes16(), clock::wall_ms());
             let begun = task::compute(move || login.begin(&handshake, nonce, now_ms)).await;
@@ -80,10 +83,13 @@ impl Connection {
                 begun.map_err(|error| io::Error::new(io::ErrorKind::PermissionDenied, error))?;
             while let Some(auth_bytes) = attempt.message() {
                 let response = self
-                    .call(SaslAuthenticateRequest {
-                        auth_bytes,
-                        ..Default::default()
-                    })
+                    .call(
+                        SaslAuthenticateRequest {
+                            auth_bytes,
+                            ..Default::default()
+                        },
+                        VERSION,
+                    )
                     .await?;
                 // SCRAM hashes the password thousands of times.
                 attempt =
@@ -97,10 +103,15 @@ impl Connection {
         within(LOGIN_TIMEOUT, exchange).await
     }
 
-    async fn call<R: Request>(&mut self, request: R) -> io::Result<R::Response> {
+    /// Sends a request whose response header is only the correlation id, and waits for the response.
+    pub(super) async fn call<R: Request>(
+        &mut self,
+        request: R,
+        version: i16,
+    ) -> io::Result<R::Response> {
         let malformed = |error| invalid(&format!("{}: {error}", R::NAME));
-        let frame = framed(R::API_KEY, VERSION, 0, &Str::default(), |w| {
-            request.encode(w, VERSION)
+        let frame = framed(R::API_KEY, version, 0, &Str::default(), |w| {
+            request.encode(w, version)
         })
         .map_err(malformed)?;
         self.writer.write_all(&frame, false).await?;
@@ -112,7 +123,7 @@ impl Connection {
         let reader = &mut Reader::new(self.frames.take(len).await?, MAX_RESPONSE_BYTES as usize);
         reader
             .i32()
-            .and_then(|_correlation_id| R::Response::decode(reader, VERSION))
+            .and_then(|_correlation_id| R::Response::decode(reader, version))
             .map_err(malformed)
     }
 }

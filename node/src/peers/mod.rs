@@ -3,6 +3,7 @@
 mod attempts;
 pub(crate) mod cluster_id;
 mod dial;
+mod features;
 mod frames;
 mod line;
 mod login;

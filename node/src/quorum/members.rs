@@ -125,9 +125,6 @@ pub(super) fn log_refusal(why: JoinRefusal) {
         JoinRefusal::IdInUse => {
             "this node.id belongs to a running node, or to a voter while this node lacks the controller role"
         }
-        JoinRefusal::MetadataVersion => {
-            "the cluster's metadata version is too old; run `highwater cluster upgrade`"
-        }
         JoinRefusal::TooManyNodes => "the cluster has 1,000 nodes, which is the limit",
     };
     tracing::warn!(

@@ -6,6 +6,7 @@ mod foreign;
 pub(crate) mod former;
 mod journal;
 mod members;
+pub(crate) mod older_cluster;
 mod recover;
 #[cfg(all(test, simulated))]
 mod tests;

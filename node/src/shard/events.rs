@@ -1,6 +1,5 @@
 //! Turns the events of the node's parts into inputs of the core.
 
-use highwater_core::metadata::JOURNAL_METADATA_VERSION;
 use highwater_core::{Effect, Event as CoreEvent, Lost, MetaEvent, Notice, Sign};
 
 use super::Shard;
@@ -117,7 +116,7 @@ impl Shard {
             ));
         }
         self.publish_security();
-        if self.node.image().metadata_version() >= JOURNAL_METADATA_VERSION && !self.stopping {
+        if !self.stopping {
             self.storage.start_journal(self.own.settings.journal_bytes);
         }
         Ok(())

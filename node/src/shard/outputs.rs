@@ -8,12 +8,13 @@ use highwater_core::api::{Reply, Response};
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::{Effect, Event as CoreEvent, Fault, Notice, SegmentOp};
+use highwater_core::{Effect, ErrorCode, Event as CoreEvent, Fault, Notice, SegmentOp};
 
 use super::{Shard, now};
 use crate::config::properties;
 use crate::network::response::Answer;
 use crate::network::security::Audit;
+use crate::quorum::older_cluster;
 use crate::storage::Assignment;
 use crate::telemetry::events;
 
@@ -62,6 +63,11 @@ impl Shard {
     async fn route(&mut self, output: Effect) -> Result<(), String> {
         match &output {
             Effect::Notice(note @ Notice::RemoteFailed { .. }) => self.own.remote.report(note),
+            Effect::Notice(Notice::RegistrationRefused { code })
+                if *code == ErrorCode::UnsupportedVersion.code() =>
+            {
+                return Err(older_cluster::rejected());
+            }
             Effect::Notice(notice) if !self.notices.admit(notice) => {}
             output => events::report_output(output),
         }

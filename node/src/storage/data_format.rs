@@ -12,12 +12,12 @@ const FILE: &str = "highwater.format";
 /// The newest format that this release reads. It reads all older ones too.
 const DATA_FORMAT: u32 = 5;
 
-/// The format that a node writes until the cluster's feature level is above 4. It does not rise with [`DATA_FORMAT`], because release
-/// 0.4.0 must open the directory until then.
+/// The format that a start records. It does not rise with [`DATA_FORMAT`], because an upgrade can be undone until the feature level is
+/// raised.
 const FORMAT_AT_START: u32 = 4;
 
 /// The format in which a checkpoint can leave a segment's offset index to a file.
-const INDEX_FILES_FORMAT: u32 = 5;
+pub(crate) const INDEX_FILES_FORMAT: u32 = 5;
 
 /// Returns the format that the directory records, or `None` if it records none: it is new, or from de8bfa8 or 5cb0c9f.
 ///

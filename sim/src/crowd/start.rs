@@ -18,7 +18,7 @@ use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
 use crate::workload::{
     Signal, access, application, backup, configs, ledger, mirror, quitter, quotas, revoker, share,
-    steward, table, watcher,
+    steward, table, upgrade, watcher,
 };
 
 /// When the seed waits for a client to end.
@@ -65,6 +65,14 @@ impl Crowd<'_> {
             self.spawn_on_topic(Ends::WithWriters, client, |client| {
                 configs::run(client, plan, choices)
             });
+        }
+        if let Some(after) = plan.upgrade_after {
+            let finish = self.finish.clone();
+            self.spawn_on_topic(
+                Ends::WithWriters,
+                self.client("upgrade admin"),
+                move |client| upgrade::run(client, after, finish),
+            );
         }
         if plan.has(Feature::Acls) {
             let (targets, drain) = (std::mem::take(&mut self.revocable), self.drain.clone());

@@ -74,6 +74,7 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     let id = settings.config.broker.0;
     settings.deep_checks = true;
     settings.witness = Some(inside::witness);
+    settings.config.initial_metadata_version = plan.initial_level;
     settings.config.replication_factor = plan.replication_factor;
     settings.config.offsets_replication_factor = plan.offsets_replication_factor;
     settings.config.transactions_replication_factor = plan.offsets_replication_factor;

@@ -23,6 +23,7 @@ pub(crate) mod share;
 pub(crate) mod steward;
 pub(crate) mod table;
 pub(crate) mod tiered;
+pub(crate) mod upgrade;
 pub(crate) mod watcher;
 
 use std::sync::Arc;

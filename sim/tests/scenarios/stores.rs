@@ -410,7 +410,6 @@ fn a_replica_that_moves_away_quarantines_the_last_copy_of_an_object() {
 fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
     simulation().run(async |cluster| {
         create(&cluster, &[]).await;
-        let mut taken_over = std::collections::BTreeSet::new();
         for fail_per_million in [0, 500_000, 0] {
             store::set_knobs(store::StoreKnobs {
                 fail_per_million,
@@ -418,34 +417,10 @@ fn no_key_is_written_by_two_brokers_or_twice_in_a_second() {
             });
             produce(&cluster, 5).await;
             sleep(10 * SECOND).await;
-            if fail_per_million > 0 {
-                // Three intervals after a failed write, the next broker writes the marker without a broker's id.
-                taken_over = store::contended();
-                taken_over.retain(|key| key.contains("/history.") && key.matches('.').count() == 3);
-            }
-            assert_eq!(store::contended(), taken_over);
+            assert_eq!(store::contended(), Default::default());
         }
-        // Release 0.3.0 reads only the first.
         let markers = store::objects().into_keys();
         let markers = Vec::from_iter(markers.filter(|key| key.contains("/markers/history.")));
-        let [plain, with_id] = &markers[..] else {
-            panic!("{markers:?}")
-        };
-        assert_eq!(with_id.rsplit_once('.').unwrap().0, plain);
-    });
-}
-
-#[test]
-fn another_broker_writes_the_marker_for_old_releases_if_the_first_cannot() {
-    simulation().run(async |cluster| {
-        create(&cluster, &[]).await;
-        produce(&cluster, 3).await;
-        store::set_private(cluster.machine(1), true);
-        cluster.restart(1);
-        configure(&cluster, "retention.ms", "-1").await.unwrap();
-        sleep(60 * SECOND).await;
-        let markers = store::objects().into_keys();
-        let markers = Vec::from_iter(markers.filter(|key| key.contains("/markers/history.")));
-        assert_eq!(markers[1].rsplit_once('.').unwrap().0, markers[0]);
+        assert_eq!(markers.len(), 1, "{markers:?}");
     });
 }

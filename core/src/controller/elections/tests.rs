@@ -99,7 +99,7 @@ fn elect_unclean(image: &Image, failed: &[BrokerId]) -> Result<Record, ErrorCode
     let mut controller = crate::controller::Controller::default();
     let failed = failed.iter().map(|id| (*id, [(TOPIC, 0)].into()));
     controller.offline.extend(failed);
-    let planned = controller.plan_unclean(image, (TOPIC, 0));
+    let planned = controller.plan_unclean(image, (TOPIC, 0), false);
     planned
         .map(|(mut records, _)| records.remove(0))
         .map_err(|why| why.code)

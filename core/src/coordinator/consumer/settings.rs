@@ -4,7 +4,6 @@ use alloc::format;
 use alloc::string::String;
 use core::time::Duration;
 
-use crate::command::CONSUMER_GROUPS_METADATA_VERSION;
 use crate::config::{Config, ConsumerGroupSettings};
 use crate::image::{Image, ResourceType};
 use crate::wire::Str;
@@ -67,14 +66,9 @@ impl ConsumerGroupSettings {
     }
 
     /// Returns why this broker does not serve the consumer protocol, or `None` if it does.
-    pub(crate) fn why_unavailable(&self, image: &Image) -> Option<&'static str> {
-        if !self.is_enabled {
-            return Some("group.coordinator.rebalance.protocols does not contain consumer");
-        }
-        // An older release would skip the group's records if it became the coordinator.
-        (image.metadata_version() < CONSUMER_GROUPS_METADATA_VERSION).then_some(
-            "the consumer group protocol needs feature level 2: run `highwater cluster upgrade`",
-        )
+    pub(crate) fn why_unavailable(&self) -> Option<&'static str> {
+        (!self.is_enabled)
+            .then_some("group.coordinator.rebalance.protocols does not contain consumer")
     }
 }
 

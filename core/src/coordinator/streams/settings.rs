@@ -3,7 +3,6 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::command::CONSUMER_GROUPS_METADATA_VERSION;
 use crate::config::StreamsGroupSettings;
 use crate::image::{Image, ResourceType};
 use crate::wire::Str;
@@ -99,13 +98,8 @@ impl StreamsGroupSettings {
     }
 
     /// Returns why this broker does not serve the streams protocol, or `None` if it does.
-    pub(crate) fn why_unavailable(&self, image: &Image) -> Option<&'static str> {
-        if !self.is_enabled {
-            return Some("group.coordinator.rebalance.protocols does not contain streams");
-        }
-        // An older release would skip the group's records if it became the coordinator.
-        (image.metadata_version() < CONSUMER_GROUPS_METADATA_VERSION).then_some(
-            "the streams group protocol needs feature level 2: run `highwater cluster upgrade`",
-        )
+    pub(crate) fn why_unavailable(&self) -> Option<&'static str> {
+        (!self.is_enabled)
+            .then_some("group.coordinator.rebalance.protocols does not contain streams")
     }
 }

@@ -12,9 +12,6 @@ use crate::mirror::{EPOCH, GAP, MAX_EPOCH, SOURCE, STOPPED, VERIFIED, WAY_BACK};
 use crate::names::is_internal;
 use crate::wire::Str;
 
-/// The feature level from which a topic can be a mirror. An older broker would let producers write to it.
-const MIRROR_METADATA_VERSION: i16 = 4;
-
 pub(super) const MIRROR_CONFIGS: &[TopicConfig] = &[
     config(
         SOURCE,
@@ -99,11 +96,6 @@ impl Image {
         };
         let epoch = |configs| trimmed(configs, EPOCH).and_then(|epoch| epoch.parse::<i32>().ok());
         let why = match self.topics.get(topic).map(|topic| &topic.configs) {
-            _ if self.metadata_version() < MIRROR_METADATA_VERSION => {
-                format!(
-                    "{name} needs feature level {MIRROR_METADATA_VERSION}: run `highwater cluster upgrade`"
-                )
-            }
             _ if is_internal(topic) => format!("an internal topic cannot have {name}"),
             _ if !after.contains_key(SOURCE) => return Ok(()),
             Some(before) if before.get(SOURCE) != after.get(SOURCE) => {

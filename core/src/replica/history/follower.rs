@@ -2,7 +2,6 @@
 //!
 //! The replica fails with [`Fault::Overruled`]. `directories.rs` quarantines its log once the ISR can do without it.
 
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::FlushPolicy;
 use crate::error::{ErrorCode, Fault};
 use crate::finding::Cause;
@@ -207,10 +206,7 @@ impl Partition {
             });
         }
         // A leader on an old copy looks like one that lost power, so the records are kept. The replica needs no operator to rejoin.
-        if to < hw
-            && self.settings.flush == FlushPolicy::Os
-            && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-        {
+        if to < hw && self.settings.flush == FlushPolicy::Os {
             self.report_rollback(turn, Cause::LeaderBehind, to, hw);
             return Err(self.overrule(Cause::LeaderBehind, to));
         }

@@ -26,7 +26,6 @@ pub(super) use tiered::ObjectEvidence;
 use alloc::string::String;
 
 use super::partition::Partition;
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::finding::Cause;
 use crate::ids::Epoch;
 use crate::image::{Image, PartitionImage};
@@ -95,12 +94,11 @@ impl Partition {
         placed: &PartitionImage,
         succession: Succession,
     ) {
-        let is_interrupted = succession.is_interrupted;
         let is_emptied = |log: &Log| log.end() > 0 && log.start() == log.end();
         self.provenance = Provenance {
-            may_have_forked: !placed.isr.contains(&turn.me()) && self.may_have_forked(turn, placed),
-            may_be_overtaken: is_interrupted && self.log().is_some_and(is_emptied),
-            has_rejoined: is_interrupted
+            may_have_forked: !placed.isr.contains(&turn.me()) && self.may_have_forked(placed),
+            may_be_overtaken: succession.is_interrupted && self.log().is_some_and(is_emptied),
+            has_rejoined: succession.is_interrupted
                 && placed.unclean_epoch > 0
                 && succession.was_in_isr_since_unclean_election,
             ..self.provenance
@@ -108,11 +106,11 @@ impl Partition {
     }
 
     /// Returns true if the log's last record was written before this process started, or before a recovery.
-    pub(super) fn may_have_forked(&self, turn: &Turn<'_>, placed: &PartitionImage) -> bool {
+    pub(super) fn may_have_forked(&self, placed: &PartitionImage) -> bool {
         let last_epoch = self.log().and_then(Log::last_epoch);
         last_epoch.is_some_and(|epoch| {
             self.provenance.predates_start || placed.was_recovered_since(epoch)
-        }) && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+        })
     }
 
     /// Returns the leader epoch of the partition's last unclean election, or 0. The first election after a recovery counts as one.

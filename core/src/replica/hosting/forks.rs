@@ -37,7 +37,7 @@ struct Comparison {
 impl Partition {
     /// Returns the offset whose batch must be read before this replica takes its role.
     fn offset_to_compare(&self, turn: &Turn<'_>, placed: &PartitionImage) -> Option<Offset> {
-        let log = self.log().filter(|_| self.may_have_forked(turn, placed))?;
+        let log = self.log().filter(|_| self.may_have_forked(placed))?;
         if placed.leader? != turn.me() {
             let is_due = !placed.isr.contains(&turn.me()) && log.segments.last_batch().is_none();
             return is_due.then(|| log.end() - 1);

@@ -234,7 +234,7 @@ impl Replicas {
             partition.provenance = provenance;
         }
         let (me, image) = (turn.me(), turn.image);
-        if turn.boot.stopped_epoch.is_some() && image.may_have_started_cleanly(me) {
+        if turn.boot.stopped_epoch.is_some() && image.has_started_cleanly(me) {
             for (topic, number) in image.eligible_for(me) {
                 if let Some(id) = self.table.find(topic, number) {
                     self.table.partition_mut(id).on_eligible_at_clean_start();

@@ -89,7 +89,7 @@ pub(crate) struct Tiering {
     running_uploads: u32,
     /// Logs that may have a change for the controller.
     uncommitted: BTreeSet<LogId>,
-    /// The logs that have failed to read an object, from feature level 4 on. Some may have been repaired or deleted since.
+    /// The logs that have failed to read an object. Some may have been repaired or deleted since.
     once_unreadable: BTreeSet<LogId>,
     sweeps: sweep::Sweeps,
     check: store_check::StoreCheck,

@@ -12,7 +12,6 @@ use bytes::Bytes;
 
 use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::FlushPolicy;
 use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
@@ -172,9 +171,8 @@ impl Partition {
             log.oldest() < last.end && log.epochs.at(last.end - 1) != Some(last.last_epoch)
         });
         // An old copy can still have a tail that a later leader has replaced, and uploaded.
-        let is_outdated = image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-            && (log.last_epoch().zip(remote.segments().last()))
-                .is_some_and(|(own, last)| own < last.last_epoch);
+        let is_outdated = (log.last_epoch().zip(remote.segments().last()))
+            .is_some_and(|(own, last)| own < last.last_epoch);
         log.end() < remote.end() || (is_unclean || is_outdated) && differs
     }
 }

@@ -12,7 +12,7 @@ use super::pins::Pins;
 use super::{Tiering, UploadState, unexpected};
 use crate::config::Config;
 use crate::effect::Effect;
-use crate::ids::{BrokerId, LogId, Offset};
+use crate::ids::{LogId, Offset};
 use crate::image::{Image, Place, Point};
 use crate::mutant;
 use crate::notice::Notice;
@@ -24,9 +24,6 @@ use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-
-/// After this many timers, the next broker writes the marker without a broker's id.
-const TIMERS_PER_WRITER: usize = 3;
 
 /// A marker that is ahead of the metadata is another history's once the metadata was confirmed as current this often. The first confirmation
 /// may have waited for the metadata, and the second may have been on its way, when the marker was listed.
@@ -62,12 +59,8 @@ pub(super) struct StoreCheck {
     running: Option<Waiting>,
     /// The next check waits for the timer.
     is_backing_off: bool,
-    /// The latest positions of this history in the last listing: of a marker without a broker's id, and of one with an id.
-    marked: [Option<Position>; 2],
-    /// The timers since the marker without a broker's id has last changed, while it lags. Its writer may be unable to use the store.
-    stale_timers: u8,
-    /// The marker that the running check writes after the one without a broker's id.
-    next_marker: Option<String>,
+    /// The latest position of this history in the last listing.
+    marked: Option<Position>,
     /// The store's ids in the last listing, in order. Brokers that find none at the same time each create one.
     store_ids: Vec<Uuid>,
     /// The store has a topic's directory of this cluster.
@@ -88,20 +81,9 @@ pub(super) struct StoreCheck {
     pub(super) pins: Pins,
 }
 
-/// Returns true if there is a store, and the metadata can tell histories and stores apart.
-pub(super) fn is_checked(turn: &Turn<'_>) -> bool {
-    turn.config.has_remote_storage && turn.image.position().is_some()
-}
-
 impl StoreCheck {
     pub(super) fn on_timer(&mut self) {
         (self.is_requested, self.is_backing_off) = (true, false);
-        let [plain, with_id] = self.marked.map(|at| at.map(|at| at.index));
-        self.stale_timers = if plain < with_id {
-            self.stale_timers.saturating_add(1)
-        } else {
-            0
-        };
     }
 
     fn confirm(&mut self, times: u8) {
@@ -180,7 +162,6 @@ impl Tiering {
             return table.iter().any(|partition| partition.tier.is_some());
         }
         !check.store_ids.is_empty()
-            && image.position().is_some()
             && image.has_tiered_topics()
             && !check.is_cluster_store(image)
             && (image.store_id().is_some() || !check.has_topics && image.has_own_objects())
@@ -229,11 +210,10 @@ impl Tiering {
         };
         check.is_requested = false;
         check.running = Some(core::mem::take(&mut check.waiting));
-        let mut keys =
-            (check.missing_markers(turn.image, turn.me())).map(|marker| marker.key(cluster_id));
-        let first = keys.next();
-        check.next_marker = keys.next();
-        turn.push(match first {
+        // Google Cloud Storage and R2 allow one write per second to a key, so each broker has its own.
+        let missing = turn.image.position().filter(|at| check.marked != Some(*at));
+        let key = missing.map(|at| Marker::History(at, Some(turn.me())).key(cluster_id));
+        turn.push(match key {
             Some(key) => Effect::CreateMarker(RemoteId::Check, key),
             None => Effect::Remote(
                 RemoteId::Check,
@@ -250,10 +230,6 @@ impl Tiering {
         result: RemoteResult,
     ) {
         let (image, check) = (turn.image, &mut self.check);
-        // The first write may have collided with that of a 0.3.0 broker, so only the second counts. The next check repeats the first.
-        if let Some(key) = check.next_marker.take() {
-            return turn.push(Effect::CreateMarker(RemoteId::Check, key));
-        }
         let Ok(RemoteDone::Listed(keys)) = result else {
             return self.fail_store_check(turn, table, result);
         };
@@ -261,9 +237,6 @@ impl Tiering {
         check.is_failing = false;
         let (had_others, was_behind) = (check.has_others(), check.may_be_behind());
         let superseded = check.read_markers(image, keys);
-        if !is_checked(turn) {
-            return self.end_store_check(turn, table);
-        }
         if check.has_others() && !had_others {
             self.advance_history(turn);
         }
@@ -316,7 +289,7 @@ impl Tiering {
         result: RemoteResult,
     ) {
         probe!(StoreCheckFailed);
-        self.check.marked = [None; 2];
+        self.check.marked = None;
         self.postpone_checked_work();
         let error = result.err().unwrap_or_else(unexpected);
         self.on_remote_failure(turn, table, "check", None, error);
@@ -334,7 +307,7 @@ impl Tiering {
 
     fn end_store_check(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable) {
         let (image, check) = (turn.image, &mut self.check);
-        let is_cluster_store = check.is_cluster_store(image) || !is_checked(turn);
+        let is_cluster_store = check.is_cluster_store(image);
         let is_unbound = match image.store_id() {
             // Inherited objects are in that store too.
             Some(_) => image.remote_segment_count() == 0,
@@ -378,7 +351,7 @@ impl Tiering {
         turn: &mut Turn<'_>,
         table: &mut ReplicaTable,
     ) {
-        if is_checked(turn) && self.check.is_cluster_store(turn.image) {
+        if self.check.is_cluster_store(turn.image) {
             self.check.is_backing_off = false;
             self.start_work(turn, table);
         }
@@ -401,26 +374,10 @@ fn store_ids(keys: &[String]) -> Vec<Uuid> {
 }
 
 impl StoreCheck {
-    /// Returns the markers that this broker must write for the image's position.
-    ///
-    /// Google Cloud Storage and R2 allow one write per second to a key. Brokers at one position have the same image, so they agree
-    /// which of them writes the marker without an id.
-    fn missing_markers(&self, image: &Image, me: BrokerId) -> impl Iterator<Item = Marker> + use<> {
-        let mut brokers = (image.alive().map(|(id, _)| id)).chain(image.brokers.keys().copied());
-        let rank = brokers.position(|id| id == me);
-        let is_turn = rank.is_some_and(|rank| rank * TIMERS_PER_WRITER <= self.stale_timers.into());
-        let forms = [(is_turn, None), (!image.brokers.keys().eq([&me]), Some(me))];
-        let position = image.position();
-        (forms.into_iter().zip(self.marked))
-            .filter(move |((is_writer, _), marked)| *is_writer && *marked != position)
-            .filter_map(move |((_, writer), _)| Some(Marker::History(position?, writer)))
-    }
-
-    /// Processes a listing of the markers. Returns those of this history that precede the latest one of their form.
+    /// Processes a listing of the markers. Returns those of this history that precede its latest one.
     fn read_markers(&mut self, image: &Image, keys: Vec<String>) -> Vec<String> {
         self.store_ids = store_ids(&keys);
-        let (mut own, mut others, mut ahead) =
-            ([Vec::new(), Vec::new()], BTreeSet::new(), Vec::new());
+        let (mut own, mut others, mut ahead) = (Vec::new(), BTreeSet::new(), Vec::new());
         for key in keys {
             let Some((point, writer)) = Point::of_marker(&key) else {
                 if let Some(Marker::Reader(_) | Marker::Successor(_)) = Marker::parse(&key) {
@@ -431,9 +388,7 @@ impl StoreCheck {
             match image.place(point) {
                 // Age does not clear a marker that is known to be another history's.
                 Place::Forgotten if self.others.contains(&key) => _ = others.insert(key),
-                Place::Own | Place::Forgotten => {
-                    own[usize::from(writer.is_some())].push((point.at, key))
-                }
+                Place::Own | Place::Forgotten => own.push((point.at, writer, key)),
                 Place::Foreign if point.at.index > image.index => ahead.push((point, key)),
                 Place::Foreign | Place::Inherited => _ = others.insert(key),
             }
@@ -443,26 +398,10 @@ impl StoreCheck {
         self.has_been_alone |=
             !is_wrong_store && !self.has_marker_ahead && !others.iter().any(|key| is_history(key));
         self.others = others;
-        let [plain, mut with_id] = own.each_mut().map(|markers| {
-            markers.sort_by_key(|(at, _)| at.index);
-            markers.pop()
-        });
-        // A single broker writes no marker with an id, so none would ever replace this one.
-        let left_over = with_id.take_if(|(at, _)| {
-            image.brokers.len() == 1
-                && plain
-                    .as_ref()
-                    .is_some_and(|(latest, _)| latest.index > at.index)
-        });
-        let marked = [plain, with_id].map(|marker| marker.map(|(at, _)| at));
-        if core::mem::replace(&mut self.marked, marked)[0] != marked[0] {
-            self.stale_timers = 0;
-        }
-        own.into_iter()
-            .flatten()
-            .chain(left_over)
-            .map(|(_, key)| key)
-            .collect()
+        // Of two markers at one position, every broker keeps the same. It has a broker's id if either has.
+        own.sort_by_key(|(at, writer, _)| (at.index, *writer));
+        self.marked = own.pop().map(|(at, ..)| at);
+        own.into_iter().map(|(.., key)| key).collect()
     }
 
     /// Returns those of the markers from beyond the image that are another history's. The rest only stop deletions until the next check.

@@ -11,7 +11,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::store_check::is_checked;
 use super::{Tiering, UploadState, unexpected};
 use crate::effect::Effect;
 use crate::ids::{Epoch, LogId, Offset};
@@ -270,7 +269,7 @@ impl Tiering {
         );
         self.sweeps.request_all(table);
         self.renew_pins(turn);
-        if is_checked(turn) && self.check.has_others() {
+        if self.check.has_others() {
             self.advance_history(turn);
         }
         self.start_sweep(turn, table);
@@ -284,7 +283,7 @@ impl Tiering {
         id: LogId,
     ) {
         let tier = table.get(id).and_then(|partition| partition.tier.as_ref());
-        if tier.is_some_and(|tier| tier.missing.is_empty()) && is_checked(turn) {
+        if tier.is_some_and(|tier| tier.missing.is_empty()) && turn.config.has_remote_storage {
             self.sweeps.failed.insert(Some(id));
             self.back_off(turn);
         }
@@ -292,11 +291,7 @@ impl Tiering {
 
     pub(super) fn start_sweep(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
         let image = turn.image;
-        let next = match turn.config.has_remote_storage {
-            true => &mut self.check.waiting.sweeps,
-            false => &mut self.sweeps.ready,
-        };
-        next.append(&mut self.sweeps.requested);
+        self.check.waiting.sweeps.append(&mut self.sweeps.requested);
         self.start_store_check(turn);
         while self.sweeps.running.is_none()
             && turn.config.has_remote_storage
@@ -412,7 +407,7 @@ impl Tiering {
             }
             return None;
         }
-        if let Some(id) = log.filter(|_| is_checked(turn))
+        if let Some(id) = log
             && let Some(start) = table.partition(id).deleted_gap_end(turn.image, sweep, keys)
         {
             let partition = table.partition(id).folder().into();

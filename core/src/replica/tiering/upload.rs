@@ -5,10 +5,8 @@ use alloc::boxed::Box;
 use alloc::format;
 use core::ops::Range;
 
-use super::store_check::is_checked;
 use super::{Tiering, UploadState, unexpected};
 use crate::checkpoint::Checkpoint;
-use crate::command::RECOVERY_METADATA_VERSION;
 use crate::effect::Effect;
 use crate::ids::{LogId, MetaIndex, Offset};
 use crate::image::Image;
@@ -82,9 +80,6 @@ impl Partition {
     /// Returns the offsets of the first lost object that the local log has.
     pub(super) fn repairable(&self, image: &Image) -> Option<Range<Offset>> {
         let (log, remote) = (self.log()?, image.remote_log(self.topic_id, self.number)?);
-        if image.metadata_version() < RECOVERY_METADATA_VERSION {
-            return None;
-        }
         let mut lost = self
             .lost_objects(image)
             .filter_map(|at| remote.retained(at));
@@ -198,7 +193,7 @@ impl Tiering {
     }
 
     pub(super) fn start_uploads(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable) {
-        if is_checked(turn) && !self.check.is_cluster_store(turn.image) {
+        if turn.config.has_remote_storage && !self.check.is_cluster_store(turn.image) {
             return;
         }
         while self.running_uploads < turn.config.remote_max_uploads

@@ -5,9 +5,7 @@
 
 use core::time::Duration;
 
-use super::store_check::is_checked;
 use super::{Tier, Tiering, unexpected};
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
 use crate::image::Image;
@@ -134,7 +132,7 @@ impl Tiering {
             return;
         }
         set(partition, Verification::AwaitsCheck);
-        if is_checked(turn) {
+        if turn.config.has_remote_storage {
             self.check.waiting.trims.insert(id, upto);
         } else {
             self.verify_objects(turn, table, id, upto);
@@ -226,12 +224,10 @@ impl Tiering {
                 if matches!(error.cause, Cause::Missing | Cause::Corrupt) {
                     probe!(ObjectMissing);
                     let is_new = tier.unreadable.replace(read).is_none();
-                    if turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION {
-                        self.once_unreadable.insert(id);
-                        if is_new || !turn.timers.is_armed(&TimerId::Heartbeat) {
-                            // The controller must know before it removes this replica.
-                            turn.arm(TimerId::Heartbeat, Duration::ZERO);
-                        }
+                    self.once_unreadable.insert(id);
+                    if is_new || !turn.timers.is_armed(&TimerId::Heartbeat) {
+                        // The controller must know before it removes this replica.
+                        turn.arm(TimerId::Heartbeat, Duration::ZERO);
                     }
                 }
                 tier.verification = Verification::Failed;

@@ -7,7 +7,7 @@ use highwater_core::wire::generated::describe_producers_request::TopicRequest;
 use highwater_core::wire::generated::{
     DescribeProducersRequest, FetchRequest, PartitionChangeRecord,
 };
-use highwater_core::{Answer, Effect, Fault, Fetched, FlushPolicy, LogEvent, Notice, SegmentOp};
+use highwater_core::{Answer, Effect, Fault, Fetched, FlushPolicy, LogEvent, Notice};
 
 use super::*;
 use crate::alone::{delete, produce_of};
@@ -193,27 +193,6 @@ fn people_are_told_once_that_a_leader_keeps_sending_what_is_damaged() {
         alone.answer_fetch(OTHER, damaged);
         assert_eq!(alone.noted.iter().filter(is_told).count(), told);
     }
-}
-
-/// Its leader has lost what the operating system had not synced.
-#[test]
-fn a_log_that_was_cut_below_what_was_committed_notes_that_anew() {
-    let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
-    // From level 4 on, such a log is quarantined.
-    alone.set_feature_level(3);
-    alone.register(OTHER);
-    let number = led_there(&mut alone);
-    given(&mut alone, number, vec![placed(0, 0), placed(1, 0)], 0);
-    let parts = FetchedPartition {
-        diverging: Some((0, 0)),
-        ..fetched(&alone, number)
-    };
-    alone.makeshift = true;
-    alone.answer_fetch(OTHER, parts);
-    alone.diary = Some(Vec::new());
-    given(&mut alone, number, vec![placed(0, 0)], 0);
-    let mut done = alone.diary.iter().flatten();
-    assert!(done.any(|one| matches!(one, Effect::Segment(_, SegmentOp::Mark(1)))));
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! The controller's rules for reassignments, preferred leaders and the metadata version. `sim/tests/scenarios/moves.rs` moves real logs.
 
-use highwater_core::metadata::{Command, Image, METADATA_VERSION};
+use highwater_core::metadata::{Command, Image};
 use highwater_core::wire::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 use highwater_core::wire::generated::{
-    AlterPartitionReassignmentsRequest, ConfigRecord, FeatureLevelRecord, ReassignmentRecord,
+    AlterPartitionReassignmentsRequest, ConfigRecord, ReassignmentRecord,
 };
 
 use highwater_core::wire::generated::create_topics_request::CreatableReplicaAssignment;
@@ -327,40 +327,6 @@ fn a_reassignment_survives_a_snapshot_and_ends_with_its_topic() {
     );
     alone.ask(5, delete("both"));
     assert!(!is_moving(&alone));
-}
-
-#[test]
-fn the_first_reassignment_raises_the_metadata_version_once_every_broker_supports_it() {
-    let mut alone = cluster();
-    alone.learn_of(Record::FeatureLevel(FeatureLevelRecord {
-        name: METADATA_VERSION.into(),
-        level: 1,
-        ..FeatureLevelRecord::default()
-    }));
-    let report = |alone: &mut Alone, id, level| {
-        heartbeat_of(alone, BrokerId(id), |request| {
-            request.max_metadata_version = level
-        })
-    };
-    (2..=4).for_each(|id| report(&mut alone, id, 2));
-    assert_eq!(
-        reassign(&mut alone, &[2, 3]),
-        ErrorCode::UnsupportedVersion.code()
-    );
-    report(&mut alone, 5, 1);
-    assert_eq!(
-        reassign(&mut alone, &[2, 3]),
-        ErrorCode::UnsupportedVersion.code()
-    );
-    assert_eq!(alone.node.image().metadata_version(), 1);
-    report(&mut alone, 5, 2);
-    assert_eq!(
-        (
-            reassign(&mut alone, &[2, 3]),
-            alone.node.image().metadata_version()
-        ),
-        (0, 2)
-    );
 }
 
 #[test]

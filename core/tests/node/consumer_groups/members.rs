@@ -1,11 +1,8 @@
 //! Joining, reconciling, leaving and timing out.
 
 use highwater_core::BrokerId;
-use highwater_core::metadata::{METADATA_VERSION, Record};
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::generated::{
-    ApiVersionsRequest, CreatePartitionsRequest, FeatureLevelRecord,
-};
+use highwater_core::wire::generated::{ApiVersionsRequest, CreatePartitionsRequest};
 
 use super::*;
 use crate::alone::delete;
@@ -341,16 +338,12 @@ fn version_zero_gets_its_member_id_from_the_coordinator() {
 }
 
 #[test]
-fn the_protocol_needs_feature_level_two() {
-    let alone = &mut coordinator();
-    for (level, listed, expected) in [
-        (1, 0, ErrorCode::UnsupportedVersion),
-        (2, 2, ErrorCode::None),
+fn the_protocol_is_listed_only_where_it_is_served() {
+    for (is_enabled, listed, expected) in [
+        (false, 0, ErrorCode::UnsupportedVersion),
+        (true, 2, ErrorCode::None),
     ] {
-        alone.learn_of(Record::FeatureLevel(FeatureLevelRecord {
-            name: METADATA_VERSION.into(),
-            level,
-        }));
+        let alone = &mut coordinator_with(|config| config.consumer_groups.is_enabled = is_enabled);
         let apis = call!(alone, ApiVersions, 0, ApiVersionsRequest::default()).api_keys;
         assert_eq!(
             apis.iter()

@@ -1,6 +1,6 @@
 use super::*;
 use crate::command::{Command, LATEST_METADATA_VERSION, METADATA_VERSION};
-use crate::ids::{MetaIndex, ProposalId};
+use crate::ids::{BrokerId, MetaIndex, ProposalId};
 
 const CLUSTER: Uuid = Uuid([1; 16]);
 

@@ -1,13 +1,12 @@
 //! Offsets, listing, deletion, configs, and groups of other types with the same id.
 
-use highwater_core::metadata::{METADATA_VERSION, Record};
 use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
 use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use highwater_core::wire::generated::{
-    ApiVersionsRequest, DeleteGroupsRequest, FeatureLevelRecord, JoinGroupRequest,
-    LeaveGroupRequest, OffsetDeleteRequest,
+    ApiVersionsRequest, DeleteGroupsRequest, JoinGroupRequest, LeaveGroupRequest,
+    OffsetDeleteRequest,
 };
 
 use super::*;
@@ -162,10 +161,8 @@ fn group_configs_take_effect_within_the_brokers_bounds() {
 
 #[test]
 fn the_protocol_is_listed_only_where_it_is_served() {
-    for (is_enabled, level, is_served) in [(false, 2, false), (true, 1, false), (true, 2, true)] {
-        let alone = &mut coordinator_with(|config| config.streams_groups.is_enabled = is_enabled);
-        let name = METADATA_VERSION.into();
-        alone.learn_of(Record::FeatureLevel(FeatureLevelRecord { name, level }));
+    for is_served in [false, true] {
+        let alone = &mut coordinator_with(|config| config.streams_groups.is_enabled = is_served);
         let apis = call!(alone, ApiVersions, 0, ApiVersionsRequest::default()).api_keys;
         let listed = apis.iter().filter(|api| [88, 89].contains(&api.api_key));
         assert_eq!(listed.count(), 2 * usize::from(is_served));
