@@ -2,6 +2,7 @@
 
 mod features;
 mod findings;
+mod floor;
 mod indexes;
 mod lost;
 mod markers;
@@ -27,6 +28,9 @@ use serde_json::Value;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_highwater");
 const TIMEOUT: Duration = Duration::from_secs(60);
+const FEATURE: &str = "highwater.metadata.version";
+/// The level to which the first start raises older data.
+const FLOOR: i64 = 4;
 const PLAINTEXT: &str = "listeners=PLAINTEXT://127.0.0.1:0\n";
 /// The `cluster.id` with which some fixtures were founded. Their properties files do not have it.
 const CLUSTER_ID: &str = "fixture-cluster";
@@ -165,8 +169,7 @@ impl Node {
         node
     }
 
-    /// Runs a command against the node, which may fail.
-    fn output(&self, arguments: &str) -> Output {
+    fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(BINARY);
         command.args(arguments.split(' ')).args([
             "--bootstrap",
@@ -174,7 +177,12 @@ impl Node {
             "--patience",
             "60",
         ]);
-        command.output().unwrap()
+        command
+    }
+
+    /// Runs a command against the node, which may fail.
+    fn output(&self, arguments: &str) -> Output {
+        self.command(arguments).output().unwrap()
     }
 
     /// Runs a command against the node, and returns its stdout.
@@ -196,6 +204,14 @@ impl Node {
     fn health(&self) -> Value {
         let output = self.output("cluster health --output json");
         serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
+    }
+
+    /// Returns the cluster's level of `highwater.metadata.version`.
+    fn level(&self) -> i64 {
+        let cluster = self.json("cluster");
+        let mut features = cluster["features"].as_array().unwrap().iter();
+        let feature = features.find(|row| row["feature"] == FEATURE).unwrap();
+        feature["level"].as_i64().unwrap()
     }
 
     fn cluster_id(&self) -> String {
@@ -257,6 +273,11 @@ fn check_fixture(fixture: &str) {
     let old_batch = check_stored(&segment.into()).unwrap().placed(0, -1);
     for start in 0..2 {
         let node = Node::start(&directory);
+        match fixture {
+            "format-0" => assert!(node.level() >= FLOOR),
+            "format-5" => assert_eq!(node.level(), 5),
+            _ => assert_eq!(node.level(), FLOOR),
+        }
         node.await_retention(&format!("control-{start}"), old_batch.clone());
 
         let records = fixture_records();
@@ -318,6 +339,7 @@ fn format_3_opens() {
 #[test]
 fn cluster_reports_an_upgrade_until_the_level_is_raised() {
     let node = Node::start(&copy_fixture("format-3", "unfinished"));
+    assert_eq!(node.level(), FLOOR);
     assert_eq!(node.json("cluster")["is_upgrade_unfinished"], true);
     let text = node.run("cluster");
     assert!(text.contains("run `highwater cluster upgrade`"), "{text}");
