@@ -126,7 +126,7 @@ impl Coverage {
     pub(crate) fn gaps(&self, seeds: u64, is_full: bool) -> Vec<String> {
         if seeds < ENOUGH_SEEDS {
             if seeds > 1 {
-                eprintln!("sim: what was never seen is judged from {ENOUGH_SEEDS} seeds on");
+                eprintln!("sim: coverage gaps are checked only with at least {ENOUGH_SEEDS} seeds");
             }
             return Vec::new();
         }
@@ -137,10 +137,10 @@ impl Coverage {
                 .iter()
                 .sum::<u64>();
             if well == 0 {
-                gaps.push(format!("{fault:?} while all was well"));
+                gaps.push(format!("{fault:?} in a healthy cluster"));
             }
             if amid == 0 && !fault.destroys_data() {
-                gaps.push(format!("{fault:?} while something was not well"));
+                gaps.push(format!("{fault:?} in a degraded cluster"));
             }
         }
         let unseen = Kind::ALL

@@ -130,7 +130,7 @@ impl<'a> Crowd<'a> {
     pub(crate) async fn end(&mut self) {
         while let Some((name, task)) = self.tasks.pop_first() {
             self.stage = name;
-            task.await.expect("nobody kills clients");
+            task.await.expect("no fault hits a client's machine");
         }
 
         self.stage = "newcomer".to_owned();
@@ -140,12 +140,12 @@ impl<'a> Crowd<'a> {
         let producing = self.spare().spawn(async move { newcomer.run(&told).await });
         clock::sleep(Duration::from_millis(500)).await;
         finish.tell();
-        producing.await.expect("nobody kills clients");
+        producing.await.expect("no fault hits a client's machine");
         self.world.calms_down();
         self.drain.tell();
         while let Some((name, task)) = self.members.pop_first() {
             self.stage = name;
-            task.await.expect("nobody kills clients");
+            task.await.expect("no fault hits a client's machine");
         }
         if let Err(Violation { property, what }) = ledger::judge_all(&self.ledgers) {
             self.world.violate(property, what);
@@ -168,7 +168,7 @@ impl<'a> Crowd<'a> {
             .zip(&self.plan.groups)
             .filter(|_| self.plan.has(Feature::Groups));
         match groups.find(|(book, plan)| self.stay.is_told() && !book.is_stable(plan.seats)) {
-            Some((book, _)) => Err(format!("the members of {} do not come together", book.name)),
+            Some((book, _)) => Err(format!("group {} does not become stable", book.name)),
             None => Ok(()),
         }
     }
@@ -187,7 +187,7 @@ impl<'a> Crowd<'a> {
     pub(crate) fn waits_for(&self) -> String {
         let others: Vec<&String> = self.tasks.keys().chain(self.members.keys()).collect();
         format!(
-            "{} has not come to its end, nor looked at: {others:?}",
+            "{} has not finished; not yet checked: {others:?}",
             self.stage
         )
     }

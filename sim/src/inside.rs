@@ -41,7 +41,7 @@ pub(crate) fn witness(node: &Node) {
 /// Each of the nodes, after its next turn.
 pub(crate) async fn look(nodes: &[&Machine]) -> Result<Vec<Node>, String> {
     let seen = look_within(nodes, TURN).await.into_iter();
-    seen.map(|(id, seen)| seen.ok_or_else(|| format!("node {id} takes no turn")))
+    seen.map(|(id, seen)| seen.ok_or_else(|| format!("node {id} processes no event")))
         .collect()
 }
 

@@ -91,7 +91,7 @@ pub(crate) async fn settle(
             clock::sleep(Duration::from_millis(100)).await;
         }
     });
-    settling.await.expect("nobody kills clients")
+    settling.await.expect("no fault hits a client's machine")
 }
 
 /// Leaves out the dedicated controllers.
@@ -191,7 +191,7 @@ pub(crate) async fn placements(
         }
         told
     });
-    asking.await.expect("nobody kills clients")
+    asking.await.expect("no fault hits a client's machine")
 }
 
 /// A client that asks nobody but `core` first, and does not wait longer than `patience` for who is left out.
@@ -224,25 +224,25 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
     let (probing, world) = (writable.clone(), world.clone());
     let judged = crowd.spare().spawn(async move {
         if timeout(READY, probe.get_ready()).await.is_err() {
-            return Err("nobody gives a producer its id".to_owned());
+            return Err("no broker assigns a producer id".to_owned());
         }
         let waits = waits(&reader, &probing).await;
         if !is_taken(probe, &mut reader, &probing).await {
             return Err(format!(
-                "a record to each of the partitions {probing:?} is not taken within {AT_ONCE:?} of the last retransmission"
+                "a record to each of the partitions {probing:?} is not acknowledged within {AT_ONCE:?} of the last retransmission"
             ));
         }
         if let Some((_waiter, pending)) = waits
             && timeout(AT_ONCE, pending.answer(LONG)).await.is_err()
         {
             return Err(format!(
-                "who waits for a record in partition {} is not told that there is one",
+                "a pending fetch of partition {} does not return the new record",
                 probing[0]
             ));
         }
         Ok(())
     });
-    if let Err(what) = judged.await.expect("nobody kills clients") {
+    if let Err(what) = judged.await.expect("no fault hits a client's machine") {
         return world.violate("writable", what);
     }
     inside::judge(&world, core).await;
@@ -337,18 +337,20 @@ impl Rest {
         for address in &self.addresses {
             let told = client.placement(address).await;
             let told =
-                told.map_err(|error: io::Error| format!("{address} does not say: {error}"))?;
+                told.map_err(|error: io::Error| format!("{address} returns no metadata: {error}"))?;
             let first = first.get_or_insert_with(|| told.clone());
             if (&first.brokers, &first.partitions) != (&told.brokers, &told.partitions) {
                 let at = &self.addresses[0];
-                return Err(format!("{at} says {first:?}, but {address} says {told:?}"));
+                return Err(format!(
+                    "{at} reports {first:?}, but {address} reports {told:?}"
+                ));
             }
         }
-        let told = first.ok_or("nobody was asked")?;
+        let told = first.ok_or("there is no broker to query")?;
         if told.brokers != self.brokers {
             let brokers = &self.brokers;
             return Err(format!(
-                "{:?} are said to live, not {brokers:?}",
+                "the metadata lists the brokers {:?} instead of {brokers:?}",
                 told.brokers
             ));
         }
@@ -398,13 +400,13 @@ impl Rest {
         }
         let live: Vec<i32> = placed.replicas.iter().filter(lives).copied().collect();
         if placed.isr != live {
-            return Err("not all that live are in sync");
+            return Err("the ISR differs from the live replicas");
         }
         if !self.brokers.contains(&placed.leader) {
-            return Err("nobody leads who lives");
+            return Err("the leader is not a live broker");
         }
         if placed.error != ErrorCode::None.code() {
-            return Err("it is not in order");
+            return Err("the partition has an error code");
         }
         Ok(())
     }

@@ -313,7 +313,7 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
     for (name, _) in totals.named().iter().filter(|&&(_, count)| count == 0) {
         let is_drawn = !name.starts_with("disaster") || run.disaster || run.long || run.fresh;
         if seeds >= ENOUGH_SEEDS && is_drawn {
-            eprintln!("sim: {name} is 0: what it counts was not tested");
+            eprintln!("sim: {name} is 0, so that behaviour was not tested");
             enough = false;
         }
     }

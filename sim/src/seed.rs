@@ -228,7 +228,7 @@ async fn drain(world: &World, cluster: &Cluster, crowd: &mut Crowd<'_>, plan: &P
     if !crowd.has_ended() {
         let ready = cluster.nodes.iter().all(|node| node.is_ready());
         let what = format!(
-            "nobody gets on: {}; all nodes serve: {ready}",
+            "no progress: {}; all nodes are ready: {ready}",
             crowd.waits_for()
         );
         world.violate("live", what);

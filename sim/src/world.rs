@@ -345,7 +345,7 @@ impl World {
         drop(state);
         if asked > since + self.session {
             let what = format!(
-                "{address} answers as leader of partition {partition} at {asked:?}, and another leads since {deposed:?}"
+                "{address} responds as the leader of partition {partition} at {asked:?}, but another broker has led since {deposed:?}"
             );
             self.violate("stale-leader", what);
         }

@@ -70,10 +70,14 @@ impl Unanswered {
         deep::node(node)?;
         let known: BTreeSet<ReqId> = node.parked().collect();
         if let Some(id) = self.requests.difference(&known).next() {
-            return Err(format!("{id:?} is not answered, and nothing knows of it"));
+            return Err(format!(
+                "request {id:?} has no response, and is not pending"
+            ));
         }
         match node.parked().find(|id| Some(id.conn) == self.lost) {
-            Some(id) => Err(format!("{id:?} is waited for, and nobody is there")),
+            Some(id) => Err(format!(
+                "request {id:?} is still pending after its connection has closed"
+            )),
             None => Ok(()),
         }
     }

@@ -54,7 +54,7 @@ fn in_sync_live(node: &Node) -> Result<(), String> {
                 || (!is_last && partition.isr.iter().any(is_dead))
             {
                 return Err(format!(
-                    "partition {number} of {name} counts on who is fenced: {partition:?}"
+                    "partition {number} of {name} has a fenced broker as its leader or in its ISR: {partition:?}"
                 ));
             }
         }
@@ -65,7 +65,9 @@ fn in_sync_live(node: &Node) -> Result<(), String> {
 /// FENCE: while this broker is the active controller, every other that lives must be heard of within a session.
 fn sessions_run(node: &Node) -> Result<(), String> {
     match node.unwatched() {
-        Some(id) => Err(format!("nobody would notice if broker {id} died")),
+        Some(id) => Err(format!(
+            "the controller has no session timer for broker {id}"
+        )),
         None => Ok(()),
     }
 }
@@ -76,7 +78,10 @@ fn segments_join(partition: &Partition, log: &Log) -> Result<(), String> {
     let mut next = log.segments.iter().next().map_or(0, |segment| segment.base);
     for segment in log.segments.iter() {
         if segment.base != next || segment.end < segment.base {
-            return Err(format!("{folder}: segment {} follows {next}", segment.base));
+            return Err(format!(
+                "{folder}: a segment starts at {}, but the previous one ends at {next}",
+                segment.base
+            ));
         }
         next = segment.end;
     }

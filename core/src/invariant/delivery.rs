@@ -46,7 +46,7 @@ pub fn commits_never_regress(delivery: &Delivery) -> Result<(), Violation> {
     match delivery.starts.iter().find(|(floor, start)| start < floor) {
         Some((floor, start)) => Err(Violation {
             property: "commit-regression",
-            what: format!("a consumer was told to begin at {start} after {floor} was committed"),
+            what: format!("a consumer got the start offset {start} after {floor} was committed"),
         }),
         None => Ok(()),
     }
@@ -66,7 +66,9 @@ pub fn loses_nothing(delivery: &Delivery) -> Result<(), Violation> {
     match (0..furthest).find(|offset| !delivery.processed.contains_key(offset)) {
         Some(lost) => Err(Violation {
             property: "at-least-once",
-            what: format!("a consumer began at {furthest}, and {lost} was never processed"),
+            what: format!(
+                "a consumer started at offset {furthest}, but record {lost} was never processed"
+            ),
         }),
         None => Ok(()),
     }

@@ -126,7 +126,7 @@ fn of_replica(node: &Node, partition: &Partition) -> Option<Work> {
         _ if placed.leader != Some(me) => return None,
         None => format!("{name} is not served"),
         Some((_, log)) if partition.hw() < log.end() => {
-            format!("{name} commits nothing from {}", partition.hw())
+            format!("the high watermark of {name} stays at {}", partition.hw())
         }
         Some(_) => return None,
     };
@@ -135,7 +135,7 @@ fn of_replica(node: &Node, partition: &Partition) -> Option<Work> {
 
 fn of_loading<M>(node: &Node, coordinator: &Coordinator<M>) -> Option<Work> {
     let partition = node.partition(coordinator.log)?;
-    let what = format!("the coordinator of {} still loads", partition.folder());
+    let what = format!("the coordinator of {} is still loading", partition.folder());
     (!coordinator.has_read()).then(|| Work::new(what, [Need::commit(partition)]))
 }
 

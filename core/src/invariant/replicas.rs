@@ -155,7 +155,7 @@ pub fn compacted_copies_agree(copies: &[Copy]) -> Result<(), Violation> {
             return Err(Violation {
                 property: "replicas-agree",
                 what: format!(
-                    "{both:?} know {key:?} from {:?} and {:?}",
+                    "{both:?} disagree on the latest record of key {key:?}: offsets {:?} and {:?}",
                     at(&one),
                     at(&other)
                 ),

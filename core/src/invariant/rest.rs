@@ -24,12 +24,12 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
         let end = |partition: &Partition| Some(partition.log()?.end());
         let then = before.replicas().table().get(partition.id).and_then(end);
         let folder = partition.folder();
-        let is = end(partition).ok_or_else(|| format!("{folder} is out of use"))?;
+        let is = end(partition).ok_or_else(|| format!("{folder} has no open log"))?;
         // Its end may have been cut since.
         let (hw, end) = (partition.hw(), then.unwrap_or(0).min(is));
         if hw < end {
             return Err(format!(
-                "{folder}: the high watermark stays at {hw}, and there is more up to {end}"
+                "{folder}: the high watermark stays at {hw}, below the log end {end}"
             ));
         }
     }
@@ -40,7 +40,10 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
         id.conn == ConnId::OWN && before.due(&timer) != now.due(&timer)
     };
     match now.parked().find(|id| waited.contains(id) && !is_retry(id)) {
-        Some(id) => Err(format!("{id:?} waits on: {:?}", now.park().peek(id))),
+        Some(id) => Err(format!(
+            "request {id:?} is still pending: {:?}",
+            now.park().peek(id)
+        )),
         None => Ok(()),
     }
 }

@@ -65,7 +65,7 @@ impl<M: Machine + Clone> Said<M> {
             if let Some(name) = one.state.strays(&said) {
                 let topic = M::TOPIC;
                 return Err(format!(
-                    "the coordinator of {name} knows something else of it than {topic} says"
+                    "the coordinator's state of {name} differs from a replay of {topic}"
                 ));
             }
             self.0.insert(one.log, (epoch, said));

@@ -85,17 +85,21 @@ pub fn reads_what_counts(ledger: &Ledger) -> Result<(), Violation> {
     let seen = seen(ledger);
     for (number, written) in &ledger.written {
         if written.fate == Fate::Abandoned && seen.contains(number) {
-            let what = format!("transaction {number} is read, and nobody committed it");
+            let what = format!("transaction {number} is visible, but was not committed");
             return violation("aborted-read", what);
         }
         if written.fate == Fate::Committed && !seen.contains(number) && !written.records.is_empty()
         {
-            let what = format!("transaction {number} was committed, and nothing of it is read");
+            let what =
+                format!("transaction {number} was committed, but none of its records is visible");
             return violation("committed-survive", what);
         }
     }
     match seen.iter().find(|one| !ledger.written.contains_key(one)) {
-        Some(number) => violation("aborted-read", format!("nobody wrote transaction {number}")),
+        Some(number) => violation(
+            "aborted-read",
+            format!("no producer wrote transaction {number}"),
+        ),
         None => Ok(()),
     }
 }
@@ -113,7 +117,7 @@ pub fn is_whole(ledger: &Ledger) -> Result<(), Violation> {
             let numbers: Vec<u64> = of_this.map(|(_, value)| value.number).collect();
             if numbers != (0..count).collect::<Vec<_>>() {
                 let what = format!(
-                    "transaction {number} wrote {count} records to partition {partition}, and {numbers:?} are read"
+                    "transaction {number} wrote {count} records to partition {partition}, but {numbers:?} are visible"
                 );
                 return violation("torn-transaction", what);
             }
@@ -134,7 +138,7 @@ pub fn keeps_order(ledger: &Ledger) -> Result<(), Violation> {
             };
             if after.producer < before.producer {
                 let what = format!(
-                    "partition {partition} at {offset}: transaction {} comes behind {}",
+                    "partition {partition} at {offset}: transaction {} follows the later transaction {}",
                     after.producer, before.producer
                 );
                 return violation("fenced-writes", what);
@@ -155,7 +159,7 @@ pub fn reads_what_stays(ledger: &Ledger) -> Result<(), Violation> {
         if now != *before {
             let differs = now.iter().zip(before).find(|(now, before)| now != before);
             let what = format!(
-                "partition {partition} below {upto}: {} records were read, and {} are in the end; first difference: {differs:?}",
+                "partition {partition} below {upto}: {} records were read, but the final log has {}; first difference: {differs:?}",
                 before.len(),
                 now.len()
             );
@@ -185,7 +189,7 @@ pub fn moves_offsets(ledger: &Ledger) -> Result<(), Violation> {
         return Ok(());
     }
     let what = format!(
-        "the group is at {}, and what moved it last is {last}",
+        "the group's offset is {}, but its last commit was {last}",
         ledger.committed
     );
     violation("torn-transaction", what)
@@ -214,7 +218,7 @@ pub fn flows_forward(ledgers: &[Ledger]) -> Result<(), Violation> {
             return Ok(());
         };
         let what = format!(
-            "transaction {:?} of ledger {of} has read what depends on it, or on what follows it",
+            "transaction {:?} of ledger {of} is in a dependency cycle: it has read records that depend on it or on a later transaction",
             next(of)
         );
         return violation("dependency-cycle", what);

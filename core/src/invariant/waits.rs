@@ -36,7 +36,7 @@ fn marks_have_moved(node: &Node) -> Result<(), String> {
     let behind = |partition: &&Partition| partition.may_commit(me).is_some();
     match node.partitions().find(behind) {
         Some(partition) => Err(format!(
-            "{}: the high watermark is {}, and may be {:?}",
+            "{}: the high watermark is {}, but could advance to {:?}",
             partition.folder(),
             partition.hw(),
             partition.may_commit(me)
@@ -49,7 +49,9 @@ fn marks_have_moved(node: &Node) -> Result<(), String> {
 fn marks_are_told(node: &Node) -> Result<(), String> {
     for mark in node.park().marks() {
         let Some(partition) = node.replicas().table().get(mark.log) else {
-            return Err(format!("a reply waits for {mark:?} of a log that is gone"));
+            return Err(format!(
+                "a response waits for {mark:?} of a log that no longer exists"
+            ));
         };
         let reached = match mark.kind {
             MarkKind::Stored => partition.stored(),
@@ -59,7 +61,7 @@ fn marks_are_told(node: &Node) -> Result<(), String> {
         if mark.end <= reached {
             let folder = partition.folder();
             return Err(format!(
-                "{folder}: a reply waits for {mark:?}, and {reached} is reached"
+                "{folder}: a response waits for {mark:?}, but the log has reached {reached}"
             ));
         }
     }
@@ -79,7 +81,7 @@ fn followers_are_told(node: &Node) -> Result<(), String> {
             && (log.start()..log.written()).contains(&asked.fetch_offset)
         {
             return Err(format!(
-                "{}: a follower waits at {}, and {} is written",
+                "{}: a follower's fetch waits at {}, but the log is written up to {}",
                 partition.folder(),
                 asked.fetch_offset,
                 log.written()
@@ -133,7 +135,9 @@ fn changed_partitions_are_watched(node: &Node) -> Result<(), String> {
             if let Ok(log) = replicas.local_for_fetch(image, topic, one.asked.partition, None)
                 && !node.park().watching(log).contains(&id)
             {
-                return Err(format!("{id:?} waits, and does not watch {one:?}"));
+                return Err(format!(
+                    "request {id:?} is pending, but does not watch {one:?}"
+                ));
             }
         }
     }
@@ -144,7 +148,9 @@ fn changed_partitions_are_watched(node: &Node) -> Result<(), String> {
 fn metadata_is_told(node: &Node) -> Result<(), String> {
     let is_there = |until: &&crate::turn::Until| until.is_in(node.image());
     if let Some(until) = node.park().untils().find(is_there) {
-        return Err(format!("a request waits for {until:?}, which is there"));
+        return Err(format!(
+            "a request waits for {until:?}, which the metadata already has"
+        ));
     }
     let opens = |id: &crate::ids::LogId| {
         let partition = node.replicas().table().get(*id);
@@ -167,7 +173,9 @@ fn owners_know_their_requests(node: &Node) -> Result<(), String> {
         _ => false,
     };
     match node.parked().find(is_forgotten) {
-        Some(id) => Err(format!("{id:?} is not answered, and nothing works on it")),
+        Some(id) => Err(format!(
+            "request {id:?} is pending, but no operation will complete it"
+        )),
         None => Ok(()),
     }
 }
@@ -188,7 +196,7 @@ fn timers_have_reasons(node: &Node) -> Result<(), String> {
         of_any => of_any.coordinator().is_none() || coordinators.contains(of_any),
     };
     match node.armed().find(|timer| !has_reason(timer)) {
-        Some(timer) => Err(format!("{timer:?} runs for nothing")),
+        Some(timer) => Err(format!("timer {timer:?} is set, but nothing needs it")),
         None => Ok(()),
     }
 }
@@ -202,7 +210,7 @@ fn syncs_are_watched(node: &Node) -> Result<(), String> {
     let mut waits = node.partitions().filter(|one| one.awaits_sync());
     match waits.find(|partition| !is_watched(partition)) {
         Some(partition) => Err(format!(
-            "{}: a sync is waited for, and may take for ever",
+            "{}: an fsync is pending without a timeout",
             partition.folder()
         )),
         None => Ok(()),
@@ -214,7 +222,7 @@ fn offline_logs_are_out_of_use(node: &Node) -> Result<(), String> {
     let mut offline = node.replicas().offline();
     match offline.find(|partition| !partition.is_offline()) {
         Some(partition) => Err(format!(
-            "{} is in use, and said to be not",
+            "{} is online, but is reported as offline",
             partition.folder()
         )),
         None => Ok(()),

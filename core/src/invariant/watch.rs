@@ -76,7 +76,9 @@ impl Watch {
     /// What does not hold.
     pub fn check(&mut self, node: &Node) -> Result<(), String> {
         if let Some(id) = self.again {
-            return Err(format!("{id:?} is answered, and nobody waits for that"));
+            return Err(format!(
+                "request {id:?} gets a response, but is not waiting for one"
+            ));
         }
         self.unanswered.check(node)?;
         self.retold.check(node)

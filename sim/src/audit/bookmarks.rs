@@ -23,7 +23,7 @@ impl Bookmarks {
         require(
             !is_reported || self.replaced.contains(&me),
             "bookmark-stored",
-            || "the broker takes its own disk for an old copy".to_owned(),
+            || "the broker wrongly reports its own disk as an old copy".to_owned(),
         )
     }
 }

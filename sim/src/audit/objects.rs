@@ -35,7 +35,7 @@ impl Objects {
                     let object = image.remote_object(topic.id, number, at);
                     let unknown = object.filter(|object| !is_known(&object.key));
                     require(unknown.is_none(), "object-listed", || {
-                        format!("the metadata lists {unknown:?}, which nobody has uploaded")
+                        format!("the metadata lists {unknown:?}, which no broker has uploaded")
                     })?;
                 }
             }

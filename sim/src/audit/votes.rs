@@ -63,7 +63,7 @@ impl Votes {
         self.read(machines[&me], |saved| {
             require(commitment.is_kept_by(saved), "vote-durable", || {
                 let last = saved.last_entry();
-                format!("it promises node {to} {commitment:?} without an fsync, and has the log up to {last:?}")
+                format!("the voter sends {commitment:?} to node {to} before its fsync; its durable log ends at {last:?}")
             })
         })
     }

@@ -241,7 +241,7 @@ impl Nemesis<'_> {
                 clock::sleep(Duration::from_millis(200)).await;
             }
         });
-        asking.await.expect("nobody kills clients");
+        asking.await.expect("no fault hits a client's machine");
     }
 
     /// Waits until all is whole.
@@ -269,6 +269,6 @@ impl Nemesis<'_> {
         let id = *self.clients.first().expect("there are clients");
         Handle::current()
             .get_node(id)
-            .expect("nobody kills clients")
+            .expect("no fault hits a client's machine")
     }
 }

@@ -105,7 +105,7 @@ impl<'a> Nemesis<'a> {
         for node in core {
             if events::has_failed(node.id()) && node.has_io_errors() {
                 self.world
-                    .note(format_args!("node {}: a log is out of use", node.id()));
+                    .note(format_args!("node {}: a log has failed", node.id()));
                 self.stop(node).await;
             }
             if highwater_io_sim::store::set_private(node.id(), false) {

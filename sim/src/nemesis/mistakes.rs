@@ -178,7 +178,7 @@ impl Nemesis<'_> {
                 }
             }
         });
-        restoring.await.expect("nobody kills clients");
+        restoring.await.expect("no fault hits a client's machine");
     }
 
     /// Starts a node without its volume, and mounts the volume again a while later.

@@ -96,7 +96,7 @@ impl Nemesis<'_> {
         let formed = timeout(FORMS, formed)
             .await
             .map_err(|_| "the cluster does not form")?;
-        let second = formed.expect("nobody kills clients");
+        let second = formed.expect("no fault hits a client's machine");
         self.settled(&all).await?;
         self.world.note(format_args!("slow: formed"));
 
@@ -126,7 +126,7 @@ impl Nemesis<'_> {
         let written = timeout(FAILS_OVER, written)
             .await
             .map_err(|_| "the cluster does not fail over")?;
-        written.expect("nobody kills clients");
+        written.expect("no fault hits a client's machine");
         self.world.tell_away(Vec::new());
         self.world.note(format_args!("slow: failed over"));
         Ok(())

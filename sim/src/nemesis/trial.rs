@@ -140,7 +140,7 @@ impl Nemesis<'_> {
     /// Who has stopped in an orderly way leads nothing that others could lead.
     async fn hands_over(&self, victim: &Machine) -> Result<(), String> {
         if !victim.terminate(STOP).await {
-            return Err("it does not end".to_owned());
+            return Err("the node does not exit after SIGTERM".to_owned());
         }
         let others = self.all_but(victim);
         // If it was the active controller, its last decision may be known to be committed only once there is another.
@@ -173,7 +173,9 @@ impl Nemesis<'_> {
                 && !is_core(&placed.leader)
                 && !self.has_shrunk_away(Trial::Blackout, placed, is_core)
         });
-        lost.map_or(Ok(()), |lost| Err(format!("nobody leads {lost:?}")))
+        lost.map_or(Ok(()), |lost| {
+            Err(format!("no running broker leads {lost:?}"))
+        })
     }
 
     /// Each partition that is not left to the victim alone takes a record in time.
@@ -192,7 +194,7 @@ impl Nemesis<'_> {
         let others = self.all_but(victim);
         let told = rest::placements(&self.world, &self.asker(), &others).await;
         let Some(placement) = told.into_iter().flatten().next() else {
-            return Err("nobody says who leads".to_owned());
+            return Err("no broker responds with the leaders".to_owned());
         };
         let mut partitions = rest::writable(&placement, &self.plan, &others);
         // A leader waits for its own disk for `log.flush.timeout.ms`.
@@ -223,7 +225,7 @@ impl Nemesis<'_> {
         let mut late = Vec::new();
         for (number, write) in writes {
             match timeout(deadline.saturating_sub(clock::mono()), write).await {
-                Ok(ended) => ended.expect("nobody kills clients"),
+                Ok(ended) => ended.expect("no fault hits a client's machine"),
                 Err(_) => late.push(number),
             }
         }
@@ -242,7 +244,7 @@ impl Nemesis<'_> {
             return Ok(());
         }
         Err(format!(
-            "partitions {late:?} take no record within {within:?}"
+            "partitions {late:?} accept no record within {within:?}"
         ))
     }
 
@@ -271,7 +273,7 @@ impl Nemesis<'_> {
             probe.get_ready().await;
             probe
         });
-        ready.await.expect("nobody kills clients")
+        ready.await.expect("no fault hits a client's machine")
     }
 
     /// Has it go wrong, for so long at least.
@@ -327,7 +329,7 @@ fn left_to(told: &Placement, gone: &Machine) -> Option<String> {
     let left = partitions.find(|(_, placed)| {
         placed.replicas.len() > 1 && (placed.leader == gone.broker || placed.leader < 0)
     });
-    left.map(|left| format!("node {} has stopped, and leads {left:?}", gone.id()))
+    left.map(|left| format!("node {} has stopped, but still leads {left:?}", gone.id()))
 }
 
 #[cfg(test)]

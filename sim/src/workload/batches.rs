@@ -76,7 +76,7 @@ pub(crate) fn read_committed(
             let record = record.map_err(wrong)?;
             let value = record.value.and_then(|value| parse(&value));
             let value =
-                value.ok_or_else(|| format!("{} is not a record of ours", record.offset))?;
+                value.ok_or_else(|| format!("{} was not written by a workload", record.offset))?;
             records.push((record.offset, value));
         }
     }

@@ -297,7 +297,7 @@ impl Consumer {
         });
         let sizes: Vec<usize> = records.collect();
         if sizes.len() > 1 && sizes.iter().sum::<usize>() > max_bytes as usize {
-            let what = format!("{sizes:?} bytes came, and {max_bytes} were wanted at most");
+            let what = format!("the fetch returned {sizes:?} bytes, but its limit was {max_bytes}");
             self.violate("fetch-size", what);
         }
     }

@@ -89,7 +89,8 @@ impl Keeper {
             {
                 self.client.world.got_on();
                 if told != at {
-                    let what = format!("{group} is said to be at {told}, and was left at {at}");
+                    let what =
+                        format!("{group} has the offset {told}, but its last commit was {at}");
                     self.client.world.violate("groups-are-kept", what);
                 }
                 return;

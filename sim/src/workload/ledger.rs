@@ -209,10 +209,10 @@ impl Writer {
         match stop {
             Stop::Lost(error) => self.note(format_args!("stops: {error}")),
             Stop::Refused(code) => {
-                self.note(format_args!("stops: refused with code {code}"));
+                self.note(format_args!("stops: rejected with code {code}"));
                 let known = OVER.iter().chain(&LATER).any(|one| one.code() == *code);
                 if !known {
-                    let what = format!("{}: refused with code {code}", self.client.name);
+                    let what = format!("{}: rejected with code {code}", self.client.name);
                     self.client.world.violate("transaction-refused", what);
                 }
             }

@@ -123,7 +123,7 @@ impl Plain {
             refused |= !taken;
         }
         if refused {
-            return Err(io::Error::other("a batch was refused"));
+            return Err(io::Error::other("a batch was rejected"));
         }
         Ok(())
     }
@@ -175,7 +175,7 @@ impl Plain {
         let mut rows = response.responses.iter();
         let row = rows.find_map(|topic| topic.partition_responses.first());
         let Some(row) = row.filter(|row| row.index == partition) else {
-            let what = format!("{name}: no answer for partition {partition}");
+            let what = format!("{name}: no response for partition {partition}");
             world.violate("malformed-answer", what);
             return false;
         };
@@ -192,7 +192,7 @@ impl Plain {
         }
         self.client.refused(address, code);
         if !RETRIABLE.iter().any(|one| one.code() == code) {
-            let what = format!("{name}: refused with code {code}");
+            let what = format!("{name}: rejected with code {code}");
             world.violate("produce-refused", what);
         }
         false

@@ -264,7 +264,8 @@ impl Producer {
         if let Ok(Some(code)) = answered
             && code == ErrorCode::None.code()
         {
-            let what = format!("{name}: a batch of epoch {epoch} was taken in {partition}");
+            let what =
+                format!("{name}: a batch of epoch {epoch} was accepted in partition {partition}");
             world.violate("producer-fenced", what);
         }
     }
@@ -435,7 +436,10 @@ impl Producer {
         let mut wait = false;
         for (partition, sequence, first) in request.batches {
             let Some(row) = rows.iter().find(|row| row.index == partition) else {
-                let what = format!("{}: no answer for partition {partition}", self.client.name);
+                let what = format!(
+                    "{}: no response for partition {partition}",
+                    self.client.name
+                );
                 self.client.world.violate("malformed-answer", what);
                 continue;
             };
@@ -477,8 +481,8 @@ impl Producer {
             || world.is_revocation(code);
         if !retriable {
             let what = format!(
-                "{name}: sequence {sequence} of partition {partition} was refused with code {code}, though all before \
-                 it was acknowledged: {first}"
+                "{name}: sequence {sequence} of partition {partition} was rejected with code {code}; all earlier \
+                 batches were acknowledged: {first}"
             );
             world.violate("produce-refused", what);
         }

@@ -180,7 +180,7 @@ impl Owner {
             Ok(Some(-1)) => {}
             Ok(Some(at)) => {
                 let what = format!(
-                    "{group} is at {at} in {}, where nobody has committed",
+                    "{group} is at {at} in {}, where no offset was committed",
                     life.id
                 );
                 self.client.world.violate("offsets-of-their-topic", what);
@@ -260,7 +260,7 @@ impl Owner {
         let (code, base) = row.ok_or(io::ErrorKind::InvalidData)?;
         if code != ErrorCode::None.code() {
             self.refused(leader, code);
-            return Err(io::Error::other("a batch was refused"));
+            return Err(io::Error::other("a batch was rejected"));
         }
         self.client.world.got_on();
         Ok(base)
@@ -301,7 +301,7 @@ impl Owner {
         let [first, again] = bases;
         if first != again {
             let what = format!(
-                "{}-{at}: what was written at {first} was written again at {again}",
+                "{}-{at}: the batch at offset {first} was written again at {again}",
                 self.topic
             );
             self.client.world.violate("retries-once", what);
@@ -312,7 +312,7 @@ impl Owner {
     fn refused(&mut self, leader: &str, code: i16) {
         self.client.refused(leader, code);
         if !RETRIABLE.iter().any(|one| one.code() == code) {
-            let what = format!("{}: refused with code {code}", self.client.name);
+            let what = format!("{}: rejected with code {code}", self.client.name);
             self.client.world.violate("produce-refused", what);
         }
     }
@@ -378,7 +378,7 @@ impl Owner {
         let none = found < 0 && end <= *first.end();
         if !none && !first.contains(&found) {
             let what = format!(
-                "{topic}-{at} has records {start} to {end}, and the first is said to be {found}"
+                "{topic}-{at} has records {start} to {end}, but ListOffsets returns {found} as the first"
             );
             self.client.world.violate("found-by-time", what);
         }
@@ -396,7 +396,7 @@ impl Owner {
         let acked = acked_end(history);
         if self.client.world.is_alone() && end < acked {
             let what = format!(
-                "partition {at} of {} {} ends at {end}, and {acked} was acknowledged",
+                "partition {at} of {} {} ends at {end}, but {acked} was acknowledged",
                 self.topic, life.id
             );
             self.client.world.violate("acked-survive", what);
@@ -434,7 +434,7 @@ impl Owner {
             if row.error_code != ErrorCode::None.code() {
                 self.note(format_args!("partition {at} at {next}: {}", row.error_code));
                 self.client.refused(&leader, row.error_code);
-                return Err(io::Error::other("a fetch was refused"));
+                return Err(io::Error::other("a fetch was rejected"));
             }
             let end = row.high_watermark;
             if let Some(Records::Inline(bytes)) = row.records {
@@ -479,7 +479,7 @@ impl Owner {
                 let read = self.read(life, partition).await;
                 let seen = match read {
                     Ok(Some(Seen { end, .. })) if end < acked => {
-                        format!("it ends at {end}, and {acked} was acknowledged")
+                        format!("it ends at {end}, but {acked} was acknowledged")
                     }
                     Ok(Some(Seen { start, records, .. })) => {
                         let history = &mut life.histories[partition];

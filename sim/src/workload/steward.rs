@@ -90,7 +90,7 @@ async fn look(client: &mut Client, orders: &Orders) -> Result<(), String> {
     let grown = client.describe(&GROWN).await.map_err(|e| e.to_string())?;
     let partitions = grown.map_or(0, |topic| topic.leaders.len() as i32);
     let value = client.configured(Str::from_static(TOPIC), CONFIG).await;
-    orders.are_kept(&value.ok_or("nobody tells the config")?, partitions)
+    orders.are_kept(&value.ok_or("no broker returns the config")?, partitions)
 }
 
 #[cfg(test)]

@@ -102,7 +102,9 @@ pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: 
                 Some(key) => Err(format!(
                     "{key} is not both in the metadata and in the store"
                 )),
-                None if markers() > 3 * nodes.len() + 8 => Err("markers pile up".to_owned()),
+                None if markers() > 3 * nodes.len() + 8 => {
+                    Err("the store has too many markers".to_owned())
+                }
                 None if store::has_pending_changes() => {
                     Err("a request has yet to complete".to_owned())
                 }

@@ -14,7 +14,7 @@ pub fn acked_survive(history: &History) -> Result<(), Violation> {
     match history.acked.keys().find(|value| !there.contains(value)) {
         Some(value) => violation(
             "acked-survive",
-            format!("{value:?} was acknowledged and is gone"),
+            format!("{value:?} was acknowledged, but is lost"),
         ),
         None => Ok(()),
     }
@@ -30,7 +30,7 @@ pub fn read_survive(history: &History) -> Result<(), Violation> {
     match read.find(|(_, value)| !there.contains(value)) {
         Some((offset, value)) => violation(
             "read-survive",
-            format!("{value:?} was read at {offset} and is gone"),
+            format!("{value:?} was read at offset {offset}, but is lost"),
         ),
         None => Ok(()),
     }

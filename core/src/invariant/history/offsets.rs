@@ -29,7 +29,9 @@ pub fn acked_where_told(history: &History) -> Result<(), Violation> {
         {
             return violation(
                 "inconsistent-offsets",
-                format!("{value:?} was promised {offset}, where {other:?} is"),
+                format!(
+                    "{value:?} was acknowledged at offset {offset}, but that offset has {other:?}"
+                ),
             );
         }
     }
@@ -44,7 +46,7 @@ pub fn ends_never_fall(history: &History) -> Result<(), Violation> {
     match history.ends.iter().find(|(floor, end)| end < floor) {
         Some((floor, end)) => violation(
             "hw-regression",
-            format!("the end was {end} after it had been {floor}"),
+            format!("the high watermark went back from {floor} to {end}"),
         ),
         None => Ok(()),
     }

@@ -118,7 +118,7 @@ impl Book {
             let end = self.topic.high_watermarks().greatest(partition);
             if offset > end {
                 let what = format!(
-                    "group {} is said to be at {offset} of partition {partition}, which ends at {end}",
+                    "group {} has the committed offset {offset} in partition {partition}, which ends at {end}",
                     self.name
                 );
                 self.world.violate("commit-beyond-end", what);
@@ -179,8 +179,9 @@ impl Book {
     /// A request of a generation that has ended has succeeded.
     pub(crate) fn on_stale_request(&self, request: &str, generation: i32) {
         let name = &self.name;
-        let what =
-            format!("group {name} took a {request} of generation {generation}, which has ended");
+        let what = format!(
+            "group {name} accepted a {request} of generation {generation}, which has ended"
+        );
         self.world.violate("fencing", what);
     }
 

@@ -221,7 +221,7 @@ impl Member {
         let Ok(assignments) = dealt else {
             return self.broken(
                 "group-subscription",
-                format!("{dealt:?} did not come through"),
+                format!("the members' subscriptions were not passed on intact: {dealt:?}"),
             );
         };
         // An assignor takes time, in which other members may go.
@@ -414,7 +414,7 @@ impl Member {
         self.note(format_args!("commits too much: {told:?}"));
         if let Ok(Ok(())) = told {
             let what = format!(
-                "group {} took more than followers may fetch",
+                "group {} accepted a commit that is larger than followers may fetch",
                 self.book.name
             );
             self.book.world.violate("commit-too-large", what);
@@ -466,7 +466,7 @@ impl Member {
         }
         self.broken(
             "group-refused",
-            format!("{what} was refused with code {code}"),
+            format!("{what} was rejected with code {code}"),
         )
     }
 

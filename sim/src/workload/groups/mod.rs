@@ -136,7 +136,7 @@ async fn rests(book: &Book, session_ms: i32) {
     let after = book.generation();
     if after != before {
         let what = format!(
-            "group {} goes from generation {before} to {after}, though all its members live",
+            "group {} goes from generation {before} to {after}, although all its members are alive",
             book.name
         );
         book.world.violate("group-rests", what);
