@@ -18,7 +18,7 @@ const ENOUGH: usize = 1 << 20;
 /// One record.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Record {
-    /// Its offset. Not heeded when it is written.
+    /// The offset. It is ignored when the record is written.
     pub offset: Offset,
     /// Milliseconds since the Unix epoch.
     pub timestamp: i64,
@@ -26,16 +26,16 @@ pub struct Record {
     pub key: Option<Bytes>,
     /// The value, or null.
     pub value: Option<Bytes>,
-    /// Its headers (KIP-82), in order. Names may repeat.
+    /// The headers (KIP-82), in order. Names may repeat.
     pub headers: Vec<Header>,
 }
 
 /// A header of a record.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Header {
-    /// Its name: UTF-8, if its producer was well-behaved.
+    /// The name. It should be UTF-8, but that is not checked.
     pub name: Bytes,
-    /// Its value, or null.
+    /// The value, or null.
     pub value: Option<Bytes>,
 }
 

@@ -68,7 +68,7 @@ impl Client {
         self.committed_with_rows(broker, groups, |_| ()).await
     }
 
-    /// As [`Self::committed_on_broker`], and passes each group's part of a batched response to `on_group`. Unstable.
+    /// As [`Self::committed_on_broker`], and passes each group's part of a batched response to `on_group`.
     #[doc(hidden)]
     pub async fn committed_with_rows(
         &mut self,

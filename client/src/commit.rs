@@ -17,7 +17,7 @@ use crate::assign::Share;
 use crate::client::{Client, Verdict, Whom};
 use crate::error::Error;
 
-/// Offsets by partition, by topic.
+/// Offsets to commit, by topic and then by partition.
 pub type Committed = BTreeMap<String, BTreeMap<i32, Offset>>;
 
 impl Client {

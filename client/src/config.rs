@@ -64,7 +64,7 @@ pub struct Config {
     /// A position before the log start gives `OFFSET_OUT_OF_RANGE` until a seek, as with `auto.offset.reset=none`. A topic that was
     /// deleted and created again gives `INCONSISTENT_TOPIC_ID` until the next rebalance, if the brokers fetch by topic ID (KIP-516).
     pub strict_positions: bool,
-    /// Unstable. With [`Acks::None`], a send waits until the broker has read the request, so that an exit cannot discard it.
+    /// With [`Acks::None`], a send waits until the broker has read the request, so that an exit cannot discard it.
     #[doc(hidden)]
     pub waits_until_read: bool,
 }
@@ -99,6 +99,7 @@ impl Config {
     ///
     /// # Errors
     /// If `bootstrap_servers` is malformed.
+    #[doc(hidden)]
     pub fn client(&self) -> Result<Client, Error> {
         let mut client = Client::new(
             &self.bootstrap_servers,

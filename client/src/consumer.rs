@@ -242,8 +242,7 @@ impl KafkaConsumer {
     /// Makes polls continue at `offset` in an assigned partition, until the next rebalance.
     ///
     /// If polls have returned records of the partition, [`Self::commit`] now commits `offset` for it. An offset before the log start
-    /// moves to the log start, and one beyond the log end makes polls fail. [`Client::offsets`](crate::Client::offsets) finds the
-    /// offset of the end or of a time.
+    /// moves to the log start, and one beyond the log end makes polls fail.
     ///
     /// # Errors
     /// If the partition is not assigned, or the offset is negative.

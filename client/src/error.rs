@@ -8,47 +8,47 @@ use highwater_security::sasl::PROVIDER_UNAVAILABLE;
 
 use crate::codes::{BROKERS, about};
 
-/// Why something was not done. Its text says what to do next.
+/// The error of a client call. Its text says what to do next.
 #[derive(Debug)]
 pub enum Error {
-    /// None of these addresses answers; the error is the last one's. Also a login during an outage of the identity provider.
+    /// No broker could be reached, or a login failed because the identity provider is unavailable.
     Unreachable {
-        /// Who was asked, a comma between them.
+        /// The addresses that were tried, separated by commas.
         addresses: String,
-        /// What became of it.
+        /// The error of the last address.
         why: io::Error,
     },
-    /// A broker was reached and asked, and no answer came.
+    /// A request was sent, but no response arrived. The broker may have executed it.
     Unanswered {
-        /// Who was asked.
+        /// The broker's address.
         address: String,
-        /// What became of it.
+        /// The I/O error or timeout.
         why: io::Error,
     },
-    /// A broker refused what was asked for.
+    /// A broker rejected the request with an error code.
     Refused {
-        /// What was asked for.
+        /// The operation that failed.
         what: String,
         /// Kafka's error code.
         code: i16,
-        /// What the broker said of it.
+        /// The broker's error message, if it sent one.
         said: Option<String>,
     },
-    /// Client and broker have no version of a request in common.
+    /// The client and the broker support no common version of an API.
     Versions {
-        /// The request's name.
+        /// The API's name.
         request: &'static str,
-        /// The versions that the broker speaks, if it knows the request.
+        /// The broker's lowest and highest version, or `None` if it lacks the API.
         theirs: Option<(i16, i16)>,
     },
-    /// The request cannot say this in the version that the broker speaks, or what was answered makes no sense.
+    /// The request cannot be encoded in the broker's version of the API, or the response is malformed.
     Protocol(io::Error),
-    /// Something that was asked for is not there; the text says what.
+    /// Something that the call needs does not exist. The text names it.
     Missing(String),
 }
 
 impl Error {
-    /// A refusal by error code.
+    /// Returns [`Error::Refused`] for the operation `what`. An empty message counts as none.
     pub fn refused(what: impl Into<String>, code: i16, said: Option<&str>) -> Self {
         Self::Refused {
             what: what.into(),
@@ -86,7 +86,7 @@ impl Error {
         }
     }
 
-    /// Kafka's error code, if that is what it is.
+    /// Returns Kafka's error code if this is [`Error::Refused`].
     pub fn code(&self) -> Option<i16> {
         match self {
             Self::Refused { code, .. } => Some(*code),

@@ -28,13 +28,11 @@
 //! [`KafkaShareConsumer`] reads a topic as a queue, and acknowledges each record.
 //!
 //! Every call of these three is safe to cancel, for example in a `select!`. Each type says what a cancelled call means.
-//!
-//! All three are built on [`Client`], which routes a request to the right broker, negotiates its version and retries it.
-//! [`Client::ask`] sends any request of the protocol.
 
 mod addresses;
 #[doc(hidden)]
 pub mod admin;
+#[doc(hidden)]
 pub mod assign;
 mod background;
 #[cfg(feature = "backup")]
@@ -71,29 +69,36 @@ mod topics;
 mod transaction;
 mod versions;
 
-pub use assign::{Share, share};
-pub use client::{Client, Verdict, Whom};
-pub use codes::{Code, about};
 pub use commit::Committed;
 pub use config::Config;
-pub use connection::{Connection, Pending};
 pub use consumer::{
     ConsumerRecord, GroupMetadata, KafkaConsumer, RebalanceContext, RebalanceListener,
 };
 pub use error::Error;
-pub use fetch::Fetched;
-pub use fetcher::{Fetcher, Isolation, Positions};
+pub use fetcher::Isolation;
 pub use highwater_batches::{Header, Record};
 pub use highwater_core::records::Compression;
 pub use highwater_security::{ClientSecurity, ConfigError};
-pub use member::Member;
-pub use offsets::When;
-pub use partitioner::partition_of;
-pub use pipeline::Pipeline;
-pub use produce::{Acks, Producer};
+pub use produce::Acks;
 pub use producer::{DeliveryFuture, KafkaProducer, ProducerRecord, RecordMetadata};
 pub use share::{AcknowledgeType, KafkaShareConsumer, ShareRecord};
-pub use topics::Topic;
+
+// For Highwater's own crates.
+#[doc(hidden)]
+pub use self::{
+    assign::{Share, share},
+    client::{Client, Verdict, Whom},
+    codes::{Code, about},
+    connection::{Connection, Pending},
+    fetch::Fetched,
+    fetcher::{Fetcher, Positions},
+    member::Member,
+    offsets::When,
+    partitioner::partition_of,
+    pipeline::Pipeline,
+    produce::Producer,
+    topics::Topic,
+};
 
 /// Waits for `duration`: in virtual time inside a simulation, and on tokio's timer otherwise.
 pub async fn sleep(duration: std::time::Duration) {

@@ -95,7 +95,7 @@ impl KafkaProducer {
         Self::create(config, None)
     }
 
-    /// Unstable. As [`Self::new`], with an unused result of [`Client::producer`](crate::Client::producer) as the first producer ID.
+    /// As [`Self::new`], with an unused result of [`Client::producer`](crate::Client::producer) as the first producer ID.
     #[doc(hidden)]
     pub fn with_identity(config: &Config, identity: Producer) -> Result<Self, Error> {
         let producer = Self::new(config)?;

@@ -93,6 +93,7 @@ impl KafkaShareConsumer {
     ///
     /// # Errors
     /// If `topics` is empty.
+    #[doc(hidden)]
     pub fn with_client(client: Client, group: &str, topics: &[&str]) -> Result<Self, Error> {
         if topics.is_empty() {
             return Err(Error::Missing(

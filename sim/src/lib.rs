@@ -44,7 +44,7 @@
 //! ```
 //!
 //! An application's tests rarely need the two default features. `tls` adds TLS and OAUTHBEARER. `workloads` adds the workloads and
-//! checks with which Highwater tests itself, and their command line, `run`.
+//! checks with which Highwater tests itself.
 #![cfg(madsim)]
 #![cfg_attr(
     not(feature = "workloads"),
@@ -106,6 +106,7 @@ mod workload;
 #[cfg(feature = "workloads")]
 mod world;
 
+#[doc(hidden)]
 pub use highwater::Settings;
 pub use highwater_client::{ConsumerRecord, crash_point, sleep};
 pub use library::cluster::{Cluster, ClusterBuilder, Target};
@@ -115,8 +116,10 @@ pub use library::random::Fault;
 pub use library::replay::{Failure, Report};
 pub use library::simulation::Simulation;
 #[cfg(feature = "workloads")]
+#[doc(hidden)]
 pub use runner::{Run, run};
 #[cfg(feature = "workloads")]
+#[doc(hidden)]
 pub use totals::Totals;
 
 use library::{cluster, draw, timeline};

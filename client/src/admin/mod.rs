@@ -1,4 +1,4 @@
-//! Requests that describe a cluster. The command line and the [health check](crate::health) share them. **Unstable.**
+//! Requests that describe a cluster. The command line and the [health check](crate::health) share them.
 #![allow(
     missing_docs,
     clippy::missing_errors_doc,

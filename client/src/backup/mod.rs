@@ -1,4 +1,4 @@
-//! Backs a cluster up to an object store, and restores it. Unstable: only the `highwater` command and the simulator use it.
+//! Backs a cluster up to an object store, and restores it. Only the `highwater` command and the simulator use it.
 //!
 //! `docs/internals/backup.md` explains the design and the format.
 #![allow(

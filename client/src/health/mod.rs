@@ -1,4 +1,4 @@
-//! The health check. The command, the console and the simulator's seeds all call it. **Unstable.**
+//! The health check. The command, the console and the simulator's seeds all call it.
 //!
 //! `observe` asks the nodes, [`assess`] lists the findings, and [`diagnose`] combines those of one cause.
 #![allow(

@@ -102,7 +102,7 @@ impl fmt::Display for Error {
     }
 }
 
-/// Evaluates an attempt until it succeeds, fails for good, or has failed for the timeout. Unstable.
+/// Evaluates an attempt until it succeeds, fails for good, or has failed for the timeout.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! mirror_retry {

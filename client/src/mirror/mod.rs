@@ -1,4 +1,4 @@
-//! Copies topics between clusters at equal offsets. Unstable: only the `highwater` command and the simulator use it.
+//! Copies topics between clusters at equal offsets. Only the `highwater` command and the simulator use it.
 //!
 //! `docs/internals/mirroring.md` explains the design. All state is in the two clusters, so a copier may be killed or run twice.
 #![allow(

@@ -281,7 +281,7 @@ impl Cluster {
         }
     }
 
-    /// Returns madsim's ID of a target's machine, for the finer faults of [`highwater_io_sim::fault`]. A process gets a new one at
+    /// Returns madsim's ID of a target's machine, for madsim's own functions. A process gets a new ID at
     /// each restart.
     #[track_caller]
     pub fn machine<'a>(&self, target: impl Into<Target<'a>>) -> NodeId {

@@ -21,7 +21,7 @@ const FORMAT: u32 = 1;
 pub struct Failure {
     /// The property that does not hold.
     pub property: String,
-    /// What shows it.
+    /// The evidence, such as the record that was lost.
     pub what: String,
 }
 

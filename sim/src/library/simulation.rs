@@ -92,6 +92,7 @@ impl Simulation {
     }
 
     /// Changes each node's [`Settings`], which include internal limits that have no key.
+    #[doc(hidden)]
     pub fn configure(mut self, change: impl Fn(&mut Settings) + Send + Sync + 'static) -> Self {
         self.cluster = self.cluster.configure(change);
         self

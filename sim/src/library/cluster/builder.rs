@@ -89,6 +89,7 @@ impl ClusterBuilder {
     }
 
     /// Changes each node's [`Settings`], which include internal limits that have no key.
+    #[doc(hidden)]
     pub fn configure(mut self, change: impl Fn(&mut Settings) + Send + Sync + 'static) -> Self {
         self.configure.push(Arc::new(change));
         self

@@ -21,7 +21,7 @@ const STORY_LINES: usize = 30;
 pub struct Report {
     /// The first seed that failed.
     pub seed: u64,
-    /// The broken property, and what shows it.
+    /// The property that does not hold, and the evidence.
     pub failure: Failure,
     /// The faults of the shrunk run, in words, with their virtual times.
     pub faults: Vec<(Duration, String)>,
