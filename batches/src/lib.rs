@@ -1,7 +1,9 @@
 //! What is inside record batches: the codecs that Kafka knows, and records with their headers.
 //!
-//! The broker stores and serves batches without a look inside. This is for who must look: clients, tools that read logs,
-//! compaction, and topics that demand something of what is inside.
+//! The broker stores and serves whole batches. Clients, tools that read logs, compaction and batch validation use this
+//! crate to read the records in them.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 mod codec;
 mod committed;

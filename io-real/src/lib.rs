@@ -6,6 +6,8 @@
 //!
 //! Every function that touches a socket must run inside [`process::run`] (or another tokio runtime with I/O and time
 //! enabled). Every error is an [`std::io::Error`] whose text names the path or address and whose kind is the kernel's.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 pub mod clock;
 pub mod disk;

@@ -8,6 +8,8 @@
 //! above must do its part, for these differ between two runs of a seed in one process: `tokio::select!` without
 //! `biased;`, the order in which `tokio::sync::watch` (unlike `Notify`, `mpsc`, `oneshot`) wakes several waiters, and
 //! the order of a `HashMap`. `tokio::time` and `tokio::spawn` do not work here at all.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 #![cfg(madsim)]
 
 pub mod buggify;

@@ -3,6 +3,8 @@
 //! `run` drives other people's clients against real broker processes, injects faults, and records
 //! a history. `check` and `report` read only that history. The package shares no code with the
 //! broker, so that one mistake cannot be made on both sides.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 mod admin;
 mod check;

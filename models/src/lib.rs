@@ -1,5 +1,7 @@
 //! Models: worlds of real core nodes that stateright explores exhaustively within stated bounds. One question
 //! per file.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 pub mod cluster;
 pub mod consumer_groups;

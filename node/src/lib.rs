@@ -1,6 +1,8 @@
 //! A node: the I/O around the core. It reads requests, writes and fsyncs logs, and sends responses. The core makes every decision.
 //!
 //! ARCHITECTURE.md describes the parts, and `ci/tools/house` checks that each imports only the parts below it.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 mod config;
 mod embedded;

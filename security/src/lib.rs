@@ -4,6 +4,8 @@
 //!
 //! It opens no Kafka connection itself: [`tls::stream`] wraps any socket, and [`sasl`] maps messages to messages. It does read key
 //! stores and call OAuth endpoints, and the functions that do so say that they block.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 mod client;
 pub mod jaas;

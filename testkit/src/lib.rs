@@ -10,7 +10,7 @@
 //!               Application <- Aim <- Schedule
 //! ```
 //!
-//! To test an application, use one of the drivers and not this crate.
+//! This crate is internal to Highwater. Any release may change it. To test an application, use one of the drivers.
 
 mod application;
 pub mod delivery;

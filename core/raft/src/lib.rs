@@ -3,6 +3,8 @@
 //! Consensus is openraft's, which is async inside. [`RaftPeer`] is not: it is told of frames, stored bytes, proposals
 //! and the time, runs openraft until that has nothing to do, and says what it wants stored, sent and told to the
 //! core. It performs no I/O and reads no clock, so equal inputs make equal outputs, in the simulator and in models.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 mod audit;
 mod backoff;

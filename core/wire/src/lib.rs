@@ -4,6 +4,8 @@
 //! allocation on a budget, and never trusts a length. Encoding follows the rules of Kafka's own
 //! generator: a field that a version lacks must be ignorable or at its default. The messages are
 //! generated from the notation under `core/schemas` by `ci/tools/codegen`.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 #![no_std]
 #![forbid(unsafe_code)]
 

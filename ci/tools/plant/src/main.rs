@@ -5,6 +5,8 @@
 //! `HIGHWATER_REACHED` names gets the numbers of those that are come by. `LIB.RS` gets the module that looks there. Stdout lists them: number, place, what is wrong there.
 //!
 //! With `--functions` it plants no fault, and the places are the functions. `LIB.RS` must then be the core's, and files may be in any package.
+//!
+//! This crate is internal to Highwater. Any release may change it.
 
 mod functions;
 mod planter;
