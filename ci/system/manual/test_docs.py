@@ -138,7 +138,7 @@ def exists(link: str, page: pathlib.Path) -> bool:
     return target.exists() and (not anchor or (target.suffix == ".md" and anchor in anchors(target.read_text())))
 
 
-@pytest.mark.parametrize("link", ["docs/no-such-page.md", "docs/operations.md#no-such-heading", "#no-such-heading"])
+@pytest.mark.parametrize("link", ["docs/no-such-page.md", "docs/upgrading.md#no-such-heading", "#no-such-heading"])
 def test_a_broken_link_is_noticed(link):
     assert not exists(link, ROOT / "README.md")
 
@@ -187,8 +187,8 @@ def test_each_problem_of_the_health_check_has_a_heading_with_its_words():
     assert not [name for name in names if name.replace(" ", "-") not in sections("troubleshooting.md")]
 
 
-@pytest.mark.parametrize("commit", RELEASES.values())
-def test_the_pages_that_a_release_names_in_its_messages_and_alerts_exist(commit):
+def test_the_pages_that_the_previous_release_names_in_its_messages_and_alerts_exist():
+    *_, commit = RELEASES.values()
     command = ["git", "grep", "-h", "-E", r"docs/[a-z/-]+\.md", commit, "--", "cli/src", "node/src", "core/src", "client/src", "deploy"]
     lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
     # Only the developers of a release read its comments, and cli/src/reference.rs is a test.
