@@ -10,7 +10,8 @@ pub(crate) fn read(path: &Path) -> Result<String, String> {
     let mut bytes = Vec::new();
     let read = open(path).and_then(|mut file| file.read_to_end(&mut bytes));
     read.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    Ok(decode(&bytes))
+    highwater_security::text::decode(&bytes)
+        .map_err(|why| format!("cannot read {}: {why}", path.display()))
 }
 
 /// Opens a file, or standard input for `-`.
@@ -19,29 +20,6 @@ pub(crate) fn open(path: &Path) -> std::io::Result<Box<dyn Read + Send>> {
         true => Box::new(std::io::stdin()),
         false => Box::new(std::fs::File::open(path)?),
     })
-}
-
-/// Decodes UTF-8, UTF-16 with a byte order mark (as PowerShell writes it), or else Latin-1.
-fn decode(bytes: &[u8]) -> String {
-    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(
-            &rest
-                .as_chunks()
-                .0
-                .iter()
-                .copied()
-                .map(unit)
-                .collect::<Vec<_>>(),
-        )
-    };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        _ => match std::str::from_utf8(bytes) {
-            Ok(text) => text.trim_start_matches('\u{feff}').to_owned(),
-            Err(_) => bytes.iter().copied().map(char::from).collect(),
-        },
-    }
 }
 
 /// Returns the trimmed lines that are neither blank nor `#` comments, with their numbers. Lines end with LF, CRLF or CR.
@@ -99,19 +77,6 @@ pub(crate) fn suggest<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>)
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn encodings_are_detected() {
-        for bytes in [
-            &b"\xc3\xa9a"[..],
-            b"\xef\xbb\xbf\xc3\xa9a",
-            b"\xe9a",
-            b"\xff\xfe\xe9\0a\0",
-            b"\xfe\xff\0\xe9\0a",
-        ] {
-            assert_eq!(decode(bytes), "éa");
-        }
-    }
 
     #[test]
     fn lines_keep_their_numbers() {

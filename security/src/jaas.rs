@@ -201,7 +201,7 @@ pub(crate) fn find(keys: &Keys<'_>, class: &str) -> Result<Option<Entry>, Config
         return Ok(None);
     };
     let failed = |why: &dyn std::fmt::Display| keys.error(FILE, format!("{path}: {why}"));
-    let text = std::fs::read_to_string(path).map_err(|error| failed(&error))?;
+    let text = crate::text::read(path).map_err(|why| failed(&why))?;
     let sections = parse_file(&text).map_err(|why| failed(&why))?;
     let section = match keys.listener() {
         Some(name) => sections

@@ -13,6 +13,7 @@ mod keys;
 pub mod mapping;
 pub mod placeholder;
 pub mod sasl;
+pub mod text;
 pub mod tls;
 #[cfg(not(feature = "tls"))]
 mod without_tls;

@@ -183,3 +183,31 @@ fn a_json_schema_file_is_used_and_an_unresolved_registry_login_is_refused() {
     );
     node.fails(&format!("consume t {registry}"), "", "cannot be resolved");
 }
+
+#[test]
+fn a_schema_file_is_decoded_by_its_byte_order_mark_or_rejected() {
+    let node = Node::start("encodings");
+    let (start, end) = (
+        r#"{"type": "record", "name": "R", "fields": [{"name": "v", "type": "string", "default": "5 "#,
+        r#""}]}"#,
+    );
+    let (file, produce) = (
+        node.directory.join("r.avsc"),
+        "produce t --value-schema r.avsc",
+    );
+    let windows_1252 = [start.as_bytes(), b"\x80", end.as_bytes()].concat();
+    std::fs::write(&file, windows_1252).unwrap();
+    node.fails(
+        produce,
+        "{}\n",
+        "r.avsc: the file is not valid UTF-8 in line 1: save it as UTF-8",
+    );
+    let text = format!("\u{feff}{start}€{end}");
+    std::fs::write(
+        &file,
+        Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes)),
+    )
+    .unwrap();
+    node.pipe(produce, "{}\n");
+    assert!(node.ok("consume t --value-schema r.avsc").contains("5 €"));
+}

@@ -74,7 +74,7 @@ impl Endpoint {
         let (uri, agent, unusable_key_store) = match self {
             Self::Http(uri, agent, unusable) => (uri, agent, unusable),
             Self::File(path) => {
-                return std::fs::read_to_string(path)
+                return crate::text::read(path)
                     .map_err(|error| io::Error::other(format!("{path}: {error}")));
             }
         };

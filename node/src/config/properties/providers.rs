@@ -140,11 +140,11 @@ impl Providers<'_> {
                     name("param.allowed.paths")
                 ));
             }
-            read_secret(&real)
+            read_small_file(&real)
         };
         match setting("class").and_then(|class| class.strip_prefix(PACKAGE)) {
             Some("FileConfigProvider") => {
-                let entries = text::parse(&read_allowed(Path::new(path))?);
+                let entries = text::parse(&text::decode(&read_allowed(Path::new(path))?)?);
                 let entries =
                     entries.map_err(|line| format!("line {line} has a malformed escape"))?;
                 let entry = entries.into_iter().rfind(|entry| entry.key == key);
@@ -155,7 +155,9 @@ impl Providers<'_> {
             Some("DirectoryConfigProvider") if path.is_empty() || key.contains('/') => {
                 Err("expected ${PROVIDER:DIRECTORY:FILE}, where FILE has no slash".to_owned())
             }
-            Some("DirectoryConfigProvider") => read_allowed(&Path::new(path).join(key)),
+            Some("DirectoryConfigProvider") => {
+                highwater_security::text::decode(&read_allowed(&Path::new(path).join(key))?)
+            }
             Some("EnvVarConfigProvider") if !path.is_empty() => {
                 Err("expected ${PROVIDER:VARIABLE}".to_owned())
             }
@@ -182,8 +184,13 @@ impl Providers<'_> {
     }
 }
 
-/// Reads a small text file. A device or a pipe could block the start.
+/// Reads a small text file.
 pub(super) fn read_secret(path: &Path) -> Result<String, String> {
+    highwater_security::text::decode(&read_small_file(path)?)
+}
+
+/// Reads only a regular file, because a device or a pipe could block the start.
+fn read_small_file(path: &Path) -> Result<Vec<u8>, String> {
     if !path
         .metadata()
         .map_err(|error| error.to_string())?
@@ -197,7 +204,7 @@ pub(super) fn read_secret(path: &Path) -> Result<String, String> {
     if read.map_err(|error| error.to_string())? as u64 > MAX_FILE_BYTES {
         return Err("the file is larger than 1 MiB".to_owned());
     }
-    Ok(text::decode(&bytes)?)
+    Ok(bytes)
 }
 
 #[cfg(test)]
@@ -246,11 +253,14 @@ mod tests {
         ] {
             std::fs::write(directory.join(name), text).expect("writable");
         }
+        std::fs::write(directory.join("allowed/latin"), b"#\xfc\na=1").expect("writable");
         std::os::unix::fs::symlink("../allowed-not", directory.join("allowed/link"))
             .expect("writable");
         for (key, value, expected) in [
             ("sasl.jaas.config", "<${f:DIR/users:a}>", Ok("<new>")),
             ("ssl.key.password", "${d:DIR:one}", Ok("word")),
+            ("broker.rack", "${f:DIR/latin:a}", Ok("1")),
+            ("broker.rack", "${d:DIR:latin}", Err("save it as UTF-8")),
             ("broker.rack", "${e:OK_1}", Ok("${e:OK_1}")),
             ("broker.rack", "${unknown:x}", Ok("${unknown:x}")),
             ("ssl.principal.mapping.rules", "${cn}", Ok("${cn}")),

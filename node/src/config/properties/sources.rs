@@ -32,7 +32,7 @@ impl Properties {
     /// Reads the content of a properties file. Messages call the file `name`.
     ///
     /// # Errors
-    /// If the file is UTF-16, or has a malformed escape.
+    /// If a key or a value is neither UTF-8 nor UTF-16 with a byte order mark, or has a malformed escape.
     pub fn read_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), SettingsError> {
         let text = text::decode(bytes).or_else(|why| error(format!("{name}: {why}")))?;
         let entries = text::parse(&text).or_else(|line| {

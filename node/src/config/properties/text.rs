@@ -1,4 +1,4 @@
-//! Parses a properties file as `java.util.Properties` does.
+//! Parses a properties file as `java.util.Properties` does, except that the encoding is never ISO-8859-1.
 
 use java_properties::{LineContent, PropertiesIter};
 
@@ -9,15 +9,15 @@ pub(super) struct Entry {
     pub(super) value: String,
 }
 
-/// Decodes a file as UTF-8 if that is valid, and otherwise as ISO-8859-1, the encoding that Java uses.
-pub(super) fn decode(bytes: &[u8]) -> Result<String, &'static str> {
-    if bytes.contains(&0) {
-        return Err("the file is UTF-16 or binary: save it as UTF-8 or ISO-8859-1");
-    }
-    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-    Ok(match str::from_utf8(bytes) {
-        Ok(text) => text.to_owned(),
-        Err(_) => bytes.iter().map(|&byte| char::from(byte)).collect(),
+/// Decodes a properties file. A comment may have any bytes, because Java's tools write ISO-8859-1.
+pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
+    let mut is_continuation = false;
+    highwater_security::text::decode_with_comments(bytes, |line| {
+        let start = line.trim_start_matches([' ', '\t', '\x0c']);
+        let is_comment = !is_continuation && start.starts_with(['#', '!']);
+        let backslashes = line.len() - line.trim_end_matches('\\').len();
+        is_continuation = !is_comment && backslashes % 2 == 1;
+        is_comment
     })
 }
 
@@ -86,16 +86,36 @@ mod tests {
     }
 
     #[test]
-    fn encodings_and_line_ends_are_read_as_in_java() {
+    fn byte_order_marks_and_all_line_ends_are_read() {
         assert_eq!(
-            read(b"# f\xfcr\ra=M\xfcnchen\rb=2"),
+            read(b"# f\xfcr\ra=M\\u00fcnchen\rb=2"),
             ["2:a=München", "3:b=2"]
         );
         assert_eq!(
             read("\u{feff}a=München\r\n\r\nb\u{a0}= 2 ".as_bytes()),
             ["1:a=München", "3:b=2"]
         );
-        assert!(decode(b"\xff\xfea\0=\x001\0").is_err());
+        assert_eq!(read(b"\xff\xfea\0=\0\xfc\0"), ["1:a=ü"]);
+    }
+
+    #[test]
+    fn only_a_comment_may_have_any_bytes() {
+        assert_eq!(
+            read(b" ! \x80\0\\\n#\xfc\na=\\uFFFD\\\\\n#\xfc"),
+            ["3:a=\u{fffd}\\"]
+        );
+        for bytes in [
+            &b"# f\xfcr\na=M\xfcnchen"[..],
+            b"a=1\\\r\n  #\xfc",
+            b"# a\\\nb=\xfc",
+            b"#\0\n\0a\0=\x001\0",
+        ] {
+            let why = decode(bytes).unwrap_err();
+            assert!(
+                why.contains("line 2") && why.contains("save it as UTF-8"),
+                "{why}"
+            );
+        }
     }
 
     #[test]
