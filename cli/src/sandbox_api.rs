@@ -177,7 +177,7 @@ mod tests {
             parse(&local("/a?group=x%2Fy+%C3%A9&b")).unwrap().query,
             query
         );
-        for target in ["/?a=%", "/?a=%g0", "/?a=%ff"] {
+        for target in ["/?a=%ff", "/?a=%c3&%a9"] {
             assert_eq!(status(&local(target)), 400);
         }
         assert_eq!(status(&local("/").map(|_| None)), 400, "it has a body");

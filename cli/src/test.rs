@@ -55,6 +55,7 @@ use options::Options;
 use output::Output;
 use report::Report;
 use supervisor::Supervisor;
+use tempfile::TempDir;
 
 const NODES: i32 = 3;
 
@@ -186,16 +187,16 @@ fn client(sandbox: &Sandbox, retry_timeout: Duration) -> Result<Client, Failure>
 }
 
 fn output_directory(options: &Options) -> Result<PathBuf, Failure> {
-    let temporary =
-        || std::env::temp_dir().join(format!("highwater-test-{:08x}", entropy::u64() as u32));
-    let path = options.out.clone().unwrap_or_else(temporary);
-    let created = if options.out.is_some() {
-        std::fs::create_dir_all(&path)
-    } else {
-        std::fs::create_dir(&path)
+    let created = match &options.out {
+        Some(path) => std::fs::create_dir_all(path).map(|()| path.clone()),
+        None => TempDir::with_prefix("highwater-test-").map(TempDir::keep),
     };
-    created.map_err(|error| Failure::Said(format!("cannot create {}: {error}", path.display())))?;
-    Ok(path)
+    created.map_err(|error| {
+        Failure::Said(match &options.out {
+            Some(path) => format!("cannot create {}: {error}", path.display()),
+            None => format!("cannot create a temporary directory: {error}"),
+        })
+    })
 }
 
 impl Run<'_> {

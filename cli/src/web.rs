@@ -2,42 +2,33 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
 /// Returns the decoded names and values of a query string.
 pub(crate) fn query(text: Option<&str>) -> Result<Vec<(String, String)>, &'static str> {
-    let pairs = text.unwrap_or_default().split('&');
-    let pairs = pairs.filter(|pair| !pair.is_empty()).map(|pair| {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        percent_decode(name).zip(percent_decode(value))
-    });
-    let pairs: Option<_> = pairs.collect();
-    pairs.ok_or("the query string is not percent-encoded UTF-8")
+    let text = text.unwrap_or_default();
+    // The parser would replace invalid UTF-8, and so change a name.
+    percent_decode(text).ok_or("the query string is not percent-encoded UTF-8")?;
+    Ok(form_urlencoded::parse(text.as_bytes())
+        .into_owned()
+        .collect())
 }
 
 /// Encodes one segment of a path.
 pub(crate) fn percent_encode(text: &str) -> String {
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
     let is_relative = matches!(text, "." | "..");
-    let encode = |byte: u8| {
-        if !is_relative && (byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
-            char::from(byte).to_string()
-        } else {
-            format!("%{byte:02X}")
-        }
+    let escaped = if is_relative {
+        NON_ALPHANUMERIC
+    } else {
+        ESCAPED
     };
-    text.bytes().map(encode).collect()
+    utf8_percent_encode(text, escaped).to_string()
 }
 
+/// Decodes one segment of a path. Returns `None` if the result is not UTF-8.
 pub(crate) fn percent_decode(text: &str) -> Option<String> {
-    let mut decoded = Vec::new();
-    let mut bytes = text.bytes();
-    while let Some(byte) = bytes.next() {
-        let mut digit = || char::from(bytes.next()?).to_digit(16);
-        decoded.push(match byte {
-            b'+' => b' ',
-            b'%' => u8::try_from(digit()? * 16 + digit()?).ok()?,
-            other => other,
-        });
-    }
-    String::from_utf8(decoded).ok()
+    Some(percent_decode_str(text).decode_utf8().ok()?.into_owned())
 }
 
 /// Returns a `Host` header without its port.
@@ -59,4 +50,22 @@ pub(crate) fn host_address(host: &str) -> Option<IpAddr> {
 pub(crate) fn is_loopback(host: &str) -> bool {
     host_name(host).eq_ignore_ascii_case("localhost")
         || host_address(host).is_some_and(|address| address.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_segment_survives_its_encoding() {
+        for (text, encoded) in [
+            ("a-b_c.d", "a-b_c.d"),
+            ("..", "%2E%2E"),
+            ("é/+ %", "%C3%A9%2F%2B%20%25"),
+        ] {
+            assert_eq!(percent_encode(text), encoded);
+            assert_eq!(percent_decode(encoded).as_deref(), Some(text));
+        }
+        assert_eq!(percent_decode("a+b").as_deref(), Some("a+b"));
+    }
 }

@@ -7,6 +7,9 @@ use std::cell::Cell;
 use std::future::poll_fn;
 use std::pin::pin;
 
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+
 use crate::machine;
 
 thread_local! {
@@ -14,28 +17,25 @@ thread_local! {
     static SCOPED: Cell<Option<Stream>> = const { Cell::new(None) };
 }
 
-/// A stream of random numbers (SplitMix64). Its output is part of the format of saved runs, which a library's generator would not
-/// keep stable.
-#[derive(Clone, Copy, Debug)]
-pub struct Stream(u64);
+/// A stream of random numbers. Its output is part of the format of saved runs, so a test pins it.
+#[derive(Clone, Debug)]
+pub struct Stream(SplitMix64);
 
 impl Stream {
     /// Returns the stream with this `index` among the streams of `seed`.
     pub fn new(seed: u64, index: u64) -> Self {
-        Self(Self(Self(seed).next_u64() ^ index).next_u64())
+        let first = |seed| SplitMix64::seed_from_u64(seed).next_u64();
+        Self(SplitMix64::seed_from_u64(first(first(seed) ^ index)))
     }
 
     /// Returns the next number.
     pub fn next_u64(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        self.0.next_u64()
     }
 
     /// Calls `work`, which draws from this stream. This also works outside a simulation.
     pub fn scope<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        let outer = SCOPED.replace(Some(*self));
+        let outer = SCOPED.replace(Some(self.clone()));
         let result = work();
         *self = SCOPED.replace(outer).expect("scopes nest");
         result
@@ -60,7 +60,7 @@ pub fn bytes16() -> [u8; 16] {
 
 /// A random number.
 pub fn u64() -> u64 {
-    if let Some(mut stream) = SCOPED.get() {
+    if let Some(mut stream) = SCOPED.take() {
         let number = stream.next_u64();
         SCOPED.set(Some(stream));
         return number;

@@ -1,18 +1,19 @@
-//! SplitMix64. It is spelled out so that a seed keeps its schedule when dependencies change.
+//! Random numbers from a run's seed.
 
-pub(crate) struct Random(u64);
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+
+pub(crate) struct Random(SplitMix64);
 
 impl Random {
     /// Each `stream` is independent, so one client's draws do not shift the fault schedule.
     pub(crate) fn new(seed: u64, stream: u64) -> Self {
-        Self(Self(seed).next() ^ Self(!stream).next())
+        let first = |seed| SplitMix64::seed_from_u64(seed).next_u64();
+        Self(SplitMix64::seed_from_u64(first(seed) ^ first(!stream)))
     }
 
     pub(crate) fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let z = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        self.0.next_u64()
     }
 
     pub(crate) fn below(&mut self, bound: u64) -> u64 {

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Instant;
 
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
 use stateright::{Expectation, Model};
 
 use crate::report::{Report, never, told};
@@ -26,16 +28,16 @@ pub struct Walks {
     pub calm: u64,
 }
 
-/// Draws numbers: splitmix64.
-#[derive(Default)]
-pub(crate) struct Draw(u64);
+/// Draws numbers.
+pub(crate) struct Draw(SplitMix64);
 
 impl Draw {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self(SplitMix64::seed_from_u64(seed))
+    }
+
     fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        self.0.next_u64()
     }
 
     pub(crate) fn below(&mut self, end: usize) -> usize {
@@ -109,7 +111,7 @@ where
     M::State: Clone,
     M::Action: Clone + Debug,
 {
-    let mut draw = Draw(number);
+    let mut draw = Draw::new(number);
     let starts = model.init_states();
     let mut state = starts[draw.below(starts.len())].clone();
     let properties = model.properties();

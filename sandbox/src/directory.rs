@@ -1,12 +1,10 @@
 //! The temporary directory of a sandbox.
 
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::{env, fs, io};
-
-use highwater_io_real::entropy;
+use std::{fs, io};
 
 /// Waits for the end of its standard input, and removes the directory in `$1`.
 const CLEANER: &str = r#"trap '' INT TERM HUP; read -r line; rm -rf -- "$1""#;
@@ -22,14 +20,16 @@ pub(crate) struct Directory {
 
 impl Directory {
     pub(crate) fn create() -> io::Result<Self> {
-        let name = format!("highwater-sandbox-{:016x}", entropy::u64());
-        let path = std::path::absolute(env::temp_dir().join(name))?;
-        let created = fs::DirBuilder::new().mode(0o700).create(&path);
-        created.map_err(|error| {
-            let path = path.display();
-            let text = format!("cannot create {path}: {error}; set TMPDIR to a writable directory");
-            io::Error::new(error.kind(), text)
-        })?;
+        let created = tempfile::Builder::new()
+            .prefix("highwater-sandbox-")
+            .permissions(fs::Permissions::from_mode(0o700))
+            .tempdir()
+            .map_err(|error| {
+                let text = format!("cannot create a temporary directory: {error}; set TMPDIR to a writable directory");
+                io::Error::new(error.kind(), text)
+            })?;
+        // `drop` removes it, because that must happen before the cleaner is stopped.
+        let path = created.keep();
         let cleaner = Command::new("/bin/sh")
             .args(["-c", CLEANER, "highwater-sandbox-cleaner"])
             .arg(&path)

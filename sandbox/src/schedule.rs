@@ -4,6 +4,9 @@ use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::time::Duration;
 
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+
 use crate::NodeId;
 use crate::error::Error;
 use crate::fault::{Api, Fault, by_name};
@@ -156,7 +159,7 @@ impl Schedule {
                 "the fault interval must be between 1 ms and 1 hour, not {interval:?}"
             ));
         }
-        let mut random = Random(self.seed);
+        let mut random = Random::new(self.seed);
         let episodes = std::iter::repeat_with(move || {
             let (fault, end) = draw(random.pick(&kinds), nodes, &mut random);
             Vec::from_iter([fault].into_iter().chain(end).map(|fault| Step {
@@ -198,16 +201,16 @@ fn draw(kind: FaultKind, nodes: NodeId, random: &mut Random) -> (Fault, Option<F
     }
 }
 
-/// SplitMix64. It is written out so that an update of a dependency cannot change the schedule of a seed.
-struct Random(u64);
+/// Users' seeds depend on its output, so a test pins it.
+struct Random(SplitMix64);
 
 impl Random {
+    fn new(seed: u64) -> Self {
+        Self(SplitMix64::seed_from_u64(seed))
+    }
+
     fn below(&mut self, bound: u32) -> u32 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut bits = self.0;
-        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((bits ^ (bits >> 31)) % u64::from(bound)) as u32
+        (self.0.next_u64() % u64::from(bound)) as u32
     }
 
     fn pick<T: Copy>(&mut self, from: &[T]) -> T {
@@ -221,6 +224,15 @@ mod tests {
 
     fn first(schedule: &Schedule, nodes: i32) -> Vec<Step> {
         schedule.steps(nodes).unwrap().take(400).collect()
+    }
+
+    #[test]
+    fn a_seed_keeps_its_numbers() {
+        let mut random = Random::new(7);
+        assert_eq!(
+            [(); 3].map(|()| random.below(1_000_000)),
+            [374_487, 955_804, 609_346]
+        );
     }
 
     #[test]

@@ -45,8 +45,6 @@ mod tests {
 
     #[test]
     fn only_stray_files_move_the_data_to_a_subdirectory() {
-        let directory =
-            std::env::temp_dir().join(format!("highwater-subdirectory-{}", std::process::id()));
         for (files, is_inner) in [
             ("lost+found/1 .lock", false),
             ("lost+found/1 .gitkeep", true),
@@ -56,12 +54,13 @@ mod tests {
             ("clusterID meta.properties", false),
             ("clusterID data/highwater.data", false),
         ] {
+            let temporary = tempfile::tempdir().expect("writable");
+            let directory = temporary.path().to_owned();
             for file in files.split(' ').map(|file| directory.join(file)) {
                 fs::create_dir_all(file.parent().expect("absolute")).expect("writable");
                 fs::write(file, "").expect("writable");
             }
             assert_eq!(resolve(&directory) != directory, is_inner, "{files}");
-            fs::remove_dir_all(&directory).expect("removable");
         }
     }
 }

@@ -10,6 +10,8 @@ use highwater_client::{Acks, Client, When, about};
 use highwater_core::ErrorCode;
 use highwater_core::records::build::{self, NewRecord, Producer};
 use highwater_io_real::{clock, entropy, process};
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
 use serde_json::json;
 use tokio::sync::watch;
 
@@ -103,17 +105,15 @@ impl Options {
 
     /// Encodes the batch. Its values are random, so that a broker or a disk that compresses gains nothing.
     fn batch(&self) -> Bytes {
-        let mut state = entropy::u64() | 1;
-        let mut xorshift = || {
-            state ^= state << 13;
-            state ^= state >> 7;
-            state ^= state << 17;
-            state as u8
-        };
+        let mut random = SplitMix64::seed_from_u64(entropy::u64());
         let timestamp = time::now();
         let records = (0..self.batch_records).map(|_| NewRecord {
             key: None,
-            value: Some((0..self.record_size).map(|_| xorshift()).collect()),
+            value: Some(
+                (0..self.record_size)
+                    .map(|_| random.next_u32() as u8)
+                    .collect(),
+            ),
             timestamp,
         });
         build::batch(&Vec::from_iter(records), Producer::NONE)

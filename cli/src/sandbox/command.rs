@@ -62,19 +62,16 @@ impl Variables {
     /// Returns the command for a shell script.
     pub(crate) fn shell(&self, script: &str) -> Command {
         let mut command = self.command(&["/bin/sh".into(), "-c".into()]);
-        command.arg(self.replace(script, shell_quoted));
+        // A list of addresses stays unquoted, because the script may have its own quotes around `{bootstrap}`.
+        let quote = |list: &str| Vec::from_iter(list.split(',').map(shell_quoted)).join(",");
+        command.arg(self.replace(script, quote));
         command
     }
 }
 
+/// Returns `word` as one word of a script. A word with a NUL becomes a NUL, so that starting the script fails.
 pub(crate) fn shell_quoted(word: &str) -> String {
-    match word
-        .chars()
-        .all(|letter| letter.is_ascii_alphanumeric() || "/._-:,".contains(letter))
-    {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
+    shlex::try_quote(word).map_or_else(|_| "\0".to_owned(), Into::into)
 }
 
 /// Writes a line to stderr. `eprintln!` would panic if that is a closed pipe.
@@ -124,5 +121,25 @@ pub(super) async fn run(mut command: Command) -> i32 {
                 126
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_reaches_a_script_unchanged() {
+        let variables = Variables::new("a:1,b:2", "it's $a, \"b\"");
+        let output = variables
+            .shell(r#"printf '%s|' "{bootstrap}" {registry}"#)
+            .output();
+        assert_eq!(output.unwrap().stdout, b"a:1,b:2|it's $a, \"b\"|");
+        assert!(
+            Command::new("/bin/sh")
+                .args(["-c", &shell_quoted("a\0b")])
+                .output()
+                .is_err()
+        );
     }
 }

@@ -409,17 +409,7 @@ impl Report {
 
 /// Escapes text for XML, which has no way to represent control characters or U+FFFE and U+FFFF.
 fn xml(text: &str) -> String {
-    let replacements = [
-        ("&", "&amp;"),
-        ("<", "&lt;"),
-        (">", "&gt;"),
-        ("\"", "&quot;"),
-        ("\u{fffe}", "\\u{fffe}"),
-        ("\u{ffff}", "\\u{ffff}"),
-    ];
-    replacements
-        .iter()
-        .fold(escape(text).into_owned(), |text, (from, to)| {
-            text.replace(from, to)
-        })
+    quick_xml::escape::escape(escape(text))
+        .replace('\u{fffe}', "\\u{fffe}")
+        .replace('\u{ffff}', "\\u{ffff}")
 }

@@ -73,18 +73,17 @@ fn topic_directory(directory: &str) -> &str {
     end.map_or(directory, |(at, _)| &directory[..=at])
 }
 
-/// Returns `text` as one word of a shell.
+/// Returns `text` as one word of a shell, or `NAME` if it has control characters, on which a terminal acts even within quotes.
 fn quoted(text: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-/@:".contains(c);
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => text.to_owned(),
-        false => format!("'{}'", text.replace('\'', r"'\''")),
+    match shlex::try_quote(text) {
+        Ok(word) if !text.contains(char::is_control) => word.into_owned(),
+        _ => "NAME".to_owned(),
     }
 }
 
 /// Keeps a quoted last argument from being read as an option.
 fn positional(word: &str) -> String {
-    match word.trim_start_matches('\'').starts_with('-') {
+    match word.trim_start_matches(['\'', '"']).starts_with('-') {
         true => format!("-- {word}"),
         false => word.to_owned(),
     }
@@ -98,8 +97,12 @@ mod tests {
     fn a_users_text_stays_one_argument() {
         let found = Found::new(Kind::GroupBeyondEnd, "-a:b'; rm $x:my-topic-3");
         assert!(commands(&found)[0].starts_with(
-            r"highwater groups reset --topic my-topic:3 --to start -- '-a:b'\''; rm $x'  "
+            r#"highwater groups reset --topic my-topic:3 --to start -- "-a:b'; rm "'$x'  "#
         ));
+        for subject in ["a\0b:t-0", "a\x03b\r:t-0"] {
+            let found = Found::new(Kind::StaleGroupEpoch, subject);
+            assert_eq!(commands(&found), ["highwater groups lag NAME"]);
+        }
         let found = Found::new(Kind::UnrecoveredObjects, "c/t.id.2/0/");
         assert!(commands(&found)[0].contains(" --from c/t.id.2/ "));
         let found = Found::new(Kind::HangingTransaction, "my-topic-3:70");

@@ -385,7 +385,8 @@ mod tests {
             posix_fadvise(file, 0, 0, advice).expect("a file");
         };
         crate::process::run(async move {
-            let path = std::env::temp_dir().join(format!("highwater-cold-{}", std::process::id()));
+            let directory = tempfile::tempdir().expect("a directory");
+            let path = directory.path().join("cold");
             let file = File::open(&path, Open::Create).await.expect("a file");
             let content: Vec<u8> = (0..1_000_000u32).map(|at| (at / 1000) as u8).collect();
             let written = file.write_at(0, &[IoSlice::new(&content)]).await;
@@ -401,7 +402,6 @@ mod tests {
                     .await
                     .expect("a sound disk");
             }
-            fs::remove_file(&path).expect("it is there");
         });
     }
 

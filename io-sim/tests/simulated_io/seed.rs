@@ -148,3 +148,23 @@ fn one_seed_tells_one_story() {
     }
     assert_eq!(stories.len(), 10, "and another seed another one");
 }
+
+/// Users' seeds and saved runs depend on these numbers.
+#[test]
+fn a_stream_keeps_its_numbers() {
+    use highwater_io_sim::entropy;
+
+    let mut stream = entropy::Stream::new(7, 3);
+    assert_eq!(
+        [
+            stream.next_u64(),
+            stream.scope(entropy::u64),
+            stream.next_u64()
+        ],
+        [
+            0x9c1b_0b5b_3e06_cf11,
+            0xe7aa_ae83_73ac_3545,
+            0x57c5_ca26_dfd8_5788
+        ]
+    );
+}

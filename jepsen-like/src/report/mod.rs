@@ -14,11 +14,7 @@ pub(crate) fn printable(text: &str) -> String {
 }
 
 fn escape(text: &str) -> String {
-    printable(text)
-        .replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
+    quick_xml::escape::escape(printable(text)).into_owned()
 }
 
 fn seconds(time: Micros) -> f64 {

@@ -153,10 +153,8 @@ mod tests {
     #[test]
     #[ignore = "needs root and a private mount namespace; `ci/lane jepsen power` runs it"]
     fn faults_refuse_another_image() {
-        let root = std::env::temp_dir()
-            .canonicalize()
-            .unwrap()
-            .join(format!("jepsen-guard-{}", std::process::id()));
+        // Kept after a failure, when the images are still mounted in it.
+        let root = tempfile::tempdir().unwrap().keep().canonicalize().unwrap();
         let [own, other] = ["own", "other"].map(|name| {
             std::fs::create_dir_all(root.join(name)).unwrap();
             Disk::create(

@@ -302,7 +302,8 @@ mod tests {
     #[test]
     #[cfg(feature = "tls")]
     fn a_token_outlasts_its_source_and_is_sent_with_the_extensions() {
-        let file = std::env::temp_dir().join(format!("highwater-token-{}", std::process::id()));
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("token");
         let load = |options: &str| {
             let module = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
             let pairs = [

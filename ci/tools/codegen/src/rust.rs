@@ -116,14 +116,12 @@ fn files(root: &Path) -> Result<BTreeMap<String, String>, String> {
 
 /// Runs all files through rustfmt, in one go.
 fn format(mut files: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
-    let dir = std::env::temp_dir().join(format!("highwater-codegen-{}", std::process::id()));
-    let result = format_in(&dir, &mut files);
-    let _ = fs::remove_dir_all(&dir);
-    result.map(|()| files)
+    let dir = tempfile::tempdir().map_err(|e| e.to_string())?;
+    format_in(dir.path(), &mut files)?;
+    Ok(files)
 }
 
 fn format_in(dir: &Path, files: &mut BTreeMap<String, String>) -> Result<(), String> {
-    fs::create_dir_all(dir).map_err(|e| e.to_string())?;
     let mut command = Command::new("rustfmt");
     command.args(["--edition", "2024", "--config", "skip_children=true"]);
     command.args(["--config", "use_small_heuristics=Default"]);

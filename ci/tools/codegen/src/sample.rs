@@ -3,20 +3,24 @@
 //! Tests decode and encode them. They share nothing with the generated code but the notation, so
 //! that a mistake of the generator does not hide behind itself.
 
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+
 use crate::schema::{Field, Message, Type};
 
-/// A small seeded generator (SplitMix64).
+/// A small seeded generator.
 #[derive(Clone, Debug)]
-pub struct Rng(pub u64);
+pub struct Rng(SplitMix64);
 
 impl Rng {
+    /// Returns the generator of this seed.
+    pub fn new(seed: u64) -> Self {
+        Self(SplitMix64::seed_from_u64(seed))
+    }
+
     /// The next 64 bits.
     pub fn bits(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ z >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ z >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ z >> 31
+        self.0.next_u64()
     }
 
     /// A number below `bound`, which must not be 0.
@@ -47,7 +51,7 @@ pub fn frame(message: &Message, version: i16, seed: u64) -> Vec<u8> {
 
 /// The same as [`frame`], with tagged fields added that no version knows.
 pub fn strange_frame(message: &Message, version: i16, seed: u64) -> Vec<u8> {
-    sample(message, version, seed, Some(Rng(!seed)))
+    sample(message, version, seed, Some(Rng::new(!seed)))
 }
 
 fn sample(message: &Message, version: i16, seed: u64, strange: Option<Rng>) -> Vec<u8> {
@@ -58,7 +62,7 @@ fn sample(message: &Message, version: i16, seed: u64, strange: Option<Rng>) -> V
         message,
         version,
         flexible,
-        rng: Rng(seed),
+        rng: Rng::new(seed),
         strange,
     };
     let mut out = Vec::new();

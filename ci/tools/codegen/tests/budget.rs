@@ -49,7 +49,7 @@ impl Frugal {
 impl listing::Visit for Frugal {
     fn visit<M: Message + Clone + Default + Eq + Hash + Debug>(&mut self) {
         for version in M::MIN_VERSION..=M::MAX_VERSION {
-            let mut rng = Rng(u64::from(version.unsigned_abs()) + 5);
+            let mut rng = Rng::new(u64::from(version.unsigned_abs()) + 5);
             for seed in 0..8 {
                 let mut bytes = frame(&self.definitions[M::NAME], version, seed);
                 self.measure::<M>(&bytes, version, 1 << 20);

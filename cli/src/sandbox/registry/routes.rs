@@ -39,15 +39,12 @@ pub(super) fn respond(
     query: &str,
     body: &[u8],
 ) -> Outcome {
-    let segments = path
-        .trim_matches('/')
-        .split('/')
-        .map(|one| web::percent_decode(&one.replace('+', "%2B")));
+    let segments = path.trim_matches('/').split('/').map(web::percent_decode);
     let segments: Vec<String> = segments.collect::<Option<_>>().ok_or(NO_ROUTE)?;
+    let query = web::query(Some(query)).map_err(|_| NO_ROUTE)?;
     let parameter = |name: &str| {
-        query
-            .split('&')
-            .find_map(|pair| web::percent_decode(pair.strip_prefix(name)?.strip_prefix('=')?))
+        let pair = query.iter().find(|(key, _)| key == name);
+        pair.map(|(_, value)| value.clone())
     };
     let flag = |name| parameter(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
     let (body, deleted): (Value, _) = (

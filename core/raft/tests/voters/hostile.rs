@@ -69,7 +69,7 @@ fn cut_frames_and_strangers_are_dropped() {
 #[test]
 fn damaged_frames_are_dropped() {
     let (mut cluster, frames) = frames(2);
-    let mut rng = Rng(2);
+    let mut rng = Rng::new(2);
     for (from, to, bytes) in frames {
         for _ in 0..10 {
             let mut damaged = bytes.to_vec();
@@ -85,7 +85,7 @@ fn damaged_frames_are_dropped() {
 #[test]
 fn random_bytes_with_a_good_checksum_stop_nobody() {
     let (mut cluster, frames) = frames(3);
-    let mut rng = Rng(3);
+    let mut rng = Rng::new(3);
     for (from, to, bytes) in frames {
         for _ in 0..20 {
             let keep = rng.range(4, bytes.len() as u64) as usize;

@@ -263,12 +263,8 @@ mod tests {
 
     #[test]
     fn file_names_are_resolved_in_the_secrets_directory() {
-        let directory = std::env::temp_dir().join(format!(
-            "highwater-images-{}-{}",
-            std::process::id(),
-            cfg!(simulated)
-        ));
-        std::fs::create_dir_all(&directory).expect("writable");
+        let temporary = tempfile::tempdir().expect("writable");
+        let directory = temporary.path().to_owned();
         std::fs::write(directory.join("creds"), "word\n").expect("writable");
         let mut given = pairs(&[
             "ssl.keystore.filename=a.jks",
@@ -284,7 +280,6 @@ mod tests {
         ];
         assert!(secret_files(&mut pairs(&missing[..2]), &directory).is_err());
         assert_eq!(secret_files(&mut pairs(&missing), &directory), Ok(()));
-        std::fs::remove_dir_all(directory).expect("removable");
     }
 
     #[test]

@@ -240,11 +240,8 @@ mod tests {
 
     #[test]
     fn a_placeholder_is_resolved_within_the_allow_lists_or_stops_the_start() {
-        let directory = std::env::temp_dir().join(format!(
-            "highwater-providers-{}-{}",
-            std::process::id(),
-            cfg!(simulated)
-        ));
+        let temporary = tempfile::tempdir().expect("writable");
+        let directory = temporary.path().to_owned();
         std::fs::create_dir_all(directory.join("allowed")).expect("writable");
         for (name, text) in [
             ("allowed/users", "a=old\na=new\n"),
@@ -298,7 +295,6 @@ mod tests {
                 }
             }
         }
-        std::fs::remove_dir_all(directory).expect("removable");
     }
 
     #[test]

@@ -226,7 +226,7 @@ fn a_log_that_is_cut_comes_back_as_its_owner_knows_it() {
             let mut owner = Owner::open(&data, Arc::clone(&known)).await;
             owner.check().await;
             owner.epoch = 1000 * life;
-            owner.numbers = life as u64;
+            owner.set_seed(life as u64);
             for _ in 0..200 {
                 owner.step().await;
             }

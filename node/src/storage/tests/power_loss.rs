@@ -79,7 +79,7 @@ async fn live(seed: u64, known: Arc<Mutex<Known>>, checked: Arc<Mutex<u32>>) {
         *checked
     };
     owner.epoch = life as i32 * 1000;
-    owner.numbers = seed << 8 | u64::from(life);
+    owner.set_seed(seed << 8 | u64::from(life));
     // No journal, one whose files are reused all the time, and one that never fills.
     owner
         .logs

@@ -13,6 +13,8 @@ use highwater_core::wire::generated::FetchResponse;
 use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use highwater_core::wire::{Records, Uuid};
 use highwater_core::{Cut, Wall};
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
 
 use super::*;
 use crate::storage::write::Step;
@@ -64,7 +66,7 @@ pub(super) struct Owner {
     compacting: bool,
     /// How far the last compaction came.
     pub(super) compacted_to: Offset,
-    pub(super) numbers: u64,
+    numbers: SplitMix64,
     /// Room may come of what it appends.
     pub(super) urgent: bool,
     known: Arc<Mutex<Known>>,
@@ -223,7 +225,7 @@ impl Owner {
             cutting: false,
             compacting: false,
             compacted_to: 0,
-            numbers: 1,
+            numbers: SplitMix64::seed_from_u64(1),
             urgent: false,
             known,
         };
@@ -236,12 +238,12 @@ impl Owner {
         self.known.lock().expect("no test has panicked")
     }
 
+    pub(super) fn set_seed(&mut self, seed: u64) {
+        self.numbers = SplitMix64::seed_from_u64(seed);
+    }
+
     fn draw(&mut self, below: u64) -> u64 {
-        // xorshift64*: the same numbers on every machine.
-        self.numbers ^= self.numbers << 13;
-        self.numbers ^= self.numbers >> 7;
-        self.numbers ^= self.numbers << 17;
-        self.numbers.wrapping_mul(0x2545_F491_4F6C_DD1D) % below
+        self.numbers.next_u64() % below
     }
 
     /// Waits until the log is open.

@@ -123,10 +123,11 @@ impl Investigation<'_> {
         let json =
             serde_json::to_string_pretty(&script).expect("a script has only string keys") + "\n";
         report.advice.push(match write(&report.script, &json) {
-            Ok(()) => format!(
-                "Replay: {}",
-                (self.replay_command)(&shell_quoted(&report.script.to_string_lossy()))
-            ),
+            Ok(()) => {
+                let path = report.script.to_string_lossy();
+                let word = shlex::try_quote(&path).expect("the path of a written file has no NUL");
+                format!("Replay: {}", (self.replay_command)(&word))
+            }
             Err(error) => error,
         });
         if is_stuck {
@@ -167,16 +168,6 @@ fn write(path: &Path, text: &str) -> Result<(), String> {
         .map_or(Ok(()), std::fs::create_dir_all)
         .and_then(|()| std::fs::write(path, text));
     written.map_err(|error| format!("Cannot write {}: {error}", path.display()))
-}
-
-fn shell_quoted(word: &str) -> String {
-    if word
-        .chars()
-        .all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c))
-    {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 /// Returns `HIGHWATER_OUTPUT_DIR`, or else `highwater-sim` in the Cargo target directory of the running program.

@@ -114,7 +114,7 @@ impl listing::Visit for Hostile {
     fn visit<M: Message + Clone + Default + Eq + Hash + Debug>(&mut self) {
         let definition = &self.definitions[M::NAME];
         for version in M::MIN_VERSION..=M::MAX_VERSION {
-            let mut rng = Rng(u64::from(version.unsigned_abs()) + 77);
+            let mut rng = Rng::new(u64::from(version.unsigned_abs()) + 77);
             for seed in 100..108 {
                 let valid = frame(definition, version, seed);
                 for _ in 0..16.min(valid.len()) {

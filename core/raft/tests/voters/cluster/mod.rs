@@ -15,6 +15,8 @@ use highwater_core::{BrokerId, MetaEvent, MetaIndex, Outcome, ProposalId, Quorum
 use highwater_raft::{
     Effect, Event as RaftEvent, Newcomer, RaftConfig, RaftPeer, StoreFailed, Ticket,
 };
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
 
 pub(crate) use disk::Disk;
 
@@ -24,15 +26,16 @@ pub(crate) type Micros = u64;
 pub(crate) const MS: Micros = 1000;
 pub(crate) const SECOND: Micros = 1000 * MS;
 
-/// A generator good enough for tests (SplitMix64).
-pub(crate) struct Rng(pub(crate) u64);
+/// A generator good enough for tests.
+pub(crate) struct Rng(SplitMix64);
 
 impl Rng {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self(SplitMix64::seed_from_u64(seed))
+    }
+
     pub(crate) fn draw(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let z = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        self.0.next_u64()
     }
 
     /// From `from` to below `end`.
@@ -131,7 +134,7 @@ impl Cluster {
     ) -> Self {
         let mut cluster = Self {
             now: 0,
-            rng: Rng(seed),
+            rng: Rng::new(seed),
             faults: Faults::NONE,
             voters: BTreeMap::new(),
             snapshot_entries,
