@@ -28,11 +28,11 @@ pub struct Status {
     pub is_session_expired: bool,
     /// Partitions whose leader is this broker according to the metadata, but whose log here has failed.
     pub failed_leaders: usize,
-    /// The number of [`crate::health::SHORT_INTERNAL_TOPICS`].
+    /// Internal topics that have fewer replicas than are configured, although the cluster has more brokers.
     pub short_internal_topics: usize,
-    /// The number of [`crate::health::LOST_REPLICAS`].
+    /// Replicas that are the only ones of their partitions, and have lost their logs with a data directory.
     pub lost_replicas: usize,
-    /// The number of [`crate::health::LOST_OBJECTS`].
+    /// Tiered replicas that have found an object missing or corrupt.
     pub lost_objects: usize,
     /// Tiered partitions with a failed read of an object that has not succeeded since.
     pub unreadable_objects: usize,
@@ -40,7 +40,7 @@ pub struct Status {
     pub is_store_failing: bool,
     /// This broker's object store is not the cluster's.
     pub has_wrong_store: bool,
-    /// The number of [`crate::health::OTHER_HISTORIES`].
+    /// Markers that stop the deletion of objects, because another history or cluster may need them.
     pub other_histories: usize,
 }
 

@@ -29,11 +29,6 @@ impl Selection {
         {
             warn(&format!("broker {id} is down, so what it has is not shown"));
         }
-        for broker in &health.seen.reports.without_api {
-            warn(&format!(
-                "broker {broker} is older than Highwater 0.5.0, so it may have more than is shown"
-            ));
-        }
         Ok(health)
     }
 

@@ -96,7 +96,7 @@ pub(crate) async fn features(client: &mut Client) -> Result<Vec<Feature>, Failur
     Ok(features.collect())
 }
 
-/// Apache Kafka and releases before 0.4.0 do not report one.
+/// Returns a broker's release. Apache Kafka does not report one.
 pub(crate) async fn version(client: &mut Client, broker: i32) -> Option<String> {
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {

@@ -69,7 +69,7 @@ async fn complete<T>(
     )))
 }
 
-/// Asks `broker`, or else the first broker that responds. Kafka and older releases report no count.
+/// Asks `broker`, or else the first broker that responds. Kafka reports no count.
 async fn count(
     client: &mut Client,
     broker: Option<i32>,

@@ -99,7 +99,6 @@ pub async fn redundancy(
     copy: &DescribedCopy,
 ) -> Redundancy {
     let unknown = |why: &str| Redundancy::Unknown(why.to_owned());
-    // A broker of an earlier release reports no offsets.
     if copy.first_offset < 0 {
         return unknown("its broker cannot say what it has");
     }

@@ -14,7 +14,6 @@ mod found;
 mod groups;
 mod markers;
 mod observe;
-mod older;
 mod problem;
 mod remedy;
 mod reports;

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_core::finding::{Cause, Finding, Kind};
+use highwater_core::metadata::METADATA_VERSION;
 use highwater_core::wire::generated::{DescribeFindingsRequest, DescribeFindingsResponse};
 
-use super::{Found, older};
+use super::Found;
 use crate::admin::Warn;
+use crate::admin::brokers::api_versions_request;
 use crate::{Client, Error, Whom};
 
 /// A broker that has just become ready lists its data directory within this many times [`BACKOFF`], unless it has many logs.
@@ -20,8 +22,6 @@ pub struct Reports {
     responses: BTreeMap<i32, DescribeFindingsResponse>,
     /// A broker has failed to respond, or knows more than it has said or than this release understands.
     pub is_incomplete: bool,
-    /// The brokers that were read by their frozen reports.
-    pub without_api: Vec<i32>,
 }
 
 /// Asks one broker that has the API.
@@ -43,6 +43,21 @@ pub async fn describe_findings(
     }
 }
 
+/// Returns the empty response for Apache Kafka. Fails for an old Highwater broker, because that may have findings.
+async fn without_api(client: &mut Client, broker: i32) -> Result<DescribeFindingsResponse, Error> {
+    let (request, what) = (api_versions_request(), failure(broker));
+    let asked = client.ask(Whom::Broker(broker), &what, &request, |it| {
+        (it.error_code, None)
+    });
+    let features = asked.await?.supported_features;
+    if features.iter().any(|it| it.name == METADATA_VERSION) {
+        return Err(Error::Missing(format!(
+            "the health of broker {broker} is unknown, because it is older than Highwater 0.5.0: check it with its own release's command"
+        )));
+    }
+    Ok(DescribeFindingsResponse::default())
+}
+
 fn failure(broker: i32) -> String {
     format!("cannot check the replicas and defaults of broker {broker}")
 }
@@ -54,8 +69,7 @@ impl Reports {
         for &broker in brokers {
             let mut response = describe_findings(client, broker).await;
             if let Err(Error::Versions { .. }) = response {
-                reports.without_api.push(broker);
-                response = older::read(client, broker, &failure(broker)).await;
+                response = without_api(client, broker).await;
             }
             let gap = match response {
                 Ok(response) => {
@@ -182,20 +196,29 @@ fn gap_in(response: &DescribeFindingsResponse) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use highwater_core::health::{CORRUPT_REPLICAS, DEFAULTS, STORE};
+    use highwater_core::wire::generated::describe_findings_response::{
+        BrokerDefault, BrokerFinding,
+    };
 
     use super::*;
 
-    /// Each broker has one report, as an earlier release sends it.
-    fn reports(name: &str, lists: &[&str]) -> Reports {
-        let responses = (1..).zip(lists).map(|(broker, list)| {
-            let mut response = DescribeFindingsResponse::default();
-            older::add(&mut response, broker, name, list);
-            (broker, response)
-        });
+    /// Takes the responses of the brokers 1, 2 and so on.
+    fn reports(responses: impl IntoIterator<Item = DescribeFindingsResponse>) -> Reports {
         Reports {
-            responses: responses.collect(),
+            responses: (1..).zip(responses).collect(),
             ..Reports::default()
+        }
+    }
+
+    fn response(kind: Kind, subjects: &[&str]) -> DescribeFindingsResponse {
+        let findings = subjects.iter().map(|&subject| BrokerFinding {
+            kind: kind.name().into(),
+            subject: subject.into(),
+            ..BrokerFinding::default()
+        });
+        DescribeFindingsResponse {
+            findings: findings.collect(),
+            ..DescribeFindingsResponse::default()
         }
     }
 
@@ -205,34 +228,60 @@ mod tests {
 
     #[test]
     fn only_defaults_with_several_values_are_listed() {
-        let (long, short) = (
-            "flush=sync,log.retention.ms=-1",
-            "flush=sync,log.retention.ms=5",
-        );
+        let with_retention = |ms: &str| DescribeFindingsResponse {
+            defaults: Vec::from([("flush", "sync"), ("log.retention.ms", ms)].map(
+                |(key, value)| BrokerDefault {
+                    key: key.into(),
+                    value: value.into(),
+                },
+            )),
+            ..DescribeFindingsResponse::default()
+        };
         assert_eq!(
-            labels(&reports(DEFAULTS, &[long, short, long])),
+            labels(&reports(["-1", "5", "-1"].map(with_retention))),
             ["log.retention.ms=-1@1+3", "log.retention.ms=5@2"]
         );
     }
 
     #[test]
     fn a_store_is_wrong_if_its_broker_says_so_or_most_have_another() {
-        assert_eq!(labels(&reports(STORE, &["id=a", "id=b", "id=b"])), ["1"]);
+        let store = |id: &str, wrong: &[&str]| DescribeFindingsResponse {
+            store_id: id.into(),
+            ..response(Kind::WrongStore, wrong)
+        };
         assert_eq!(
-            labels(&reports(STORE, &["id=a", "id=b,wrong", "id=b,wrong"])),
+            labels(&reports(["a", "b", "b"].map(|id| store(id, &[])))),
+            ["1"]
+        );
+        assert_eq!(
+            labels(&reports([
+                store("a", &[]),
+                store("b", &["2"]),
+                store("b", &["3"])
+            ])),
             ["2", "3"]
         );
     }
 
     #[test]
     fn a_later_history_is_no_finding_beside_a_broker_that_has_seen_it_start() {
-        assert_eq!(labels(&reports(STORE, &["behind", ""])), ["1"]);
-        assert!(labels(&reports(STORE, &["behind", "original"])).is_empty());
+        let beside = |is_original| {
+            let other = DescribeFindingsResponse {
+                is_original,
+                ..DescribeFindingsResponse::default()
+            };
+            labels(&reports([response(Kind::LaterHistory, &["1"]), other]))
+        };
+        assert_eq!(beside(false), ["1"]);
+        assert!(beside(true).is_empty());
     }
 
     #[test]
     fn a_faulty_replica_is_one_of_one_broker() {
-        let reports = reports(CORRUPT_REPLICAS, &["", "t-0,t-1"]);
+        let reports = reports([
+            DescribeFindingsResponse::default(),
+            response(Kind::CorruptReplica, &["t-0", "t-1"]),
+        ]);
         assert_eq!(labels(&reports), ["t-0@2", "t-1@2"]);
         assert_eq!([1, 2].map(|id| reports.is_faulty("t-0", id)), [false, true]);
     }

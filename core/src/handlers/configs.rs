@@ -7,6 +7,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::config::ValueType;
+use crate::coordinator::{Coordinators, Transactions};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::health;
@@ -29,8 +30,8 @@ const UNSET: usize = 1000;
 
 pub(crate) fn describe_configs(
     turn: &Turn<'_>,
-    services: health::Services<'_>,
-    client: &Client,
+    (.., transactions): health::Services<'_>,
+    _: &Client,
     request: &DescribeConfigsRequest,
 ) -> Response {
     let asked = once(&request.resources, |asked| {
@@ -58,7 +59,7 @@ pub(crate) fn describe_configs(
                     let reports = keys
                         .iter()
                         .flatten()
-                        .filter_map(|name| health_row(turn, services, client, name));
+                        .filter_map(|name| health_row(turn, transactions, name));
                     result.configs.extend(reports);
                 }
             }
@@ -115,11 +116,10 @@ fn describe(
 
 fn health_row(
     turn: &Turn<'_>,
-    services: health::Services<'_>,
-    client: &Client,
+    transactions: &Coordinators<Transactions>,
     name: &Str,
 ) -> Option<DescribeConfigsResourceResult> {
-    let value = health::keys::report(turn, services, client, name)?;
+    let value = health::keys::value(turn.image, transactions, name)?;
     Some(DescribeConfigsResourceResult {
         name: name.detach(),
         value: Some(value),

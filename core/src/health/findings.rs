@@ -1,4 +1,4 @@
-//! Lists what this node knows to be wrong. The API, the frozen reports and the metrics all read it here.
+//! Lists what this node knows to be wrong. The API and the metrics both read it here.
 
 use alloc::collections::BTreeSet;
 use alloc::format;

@@ -1,8 +1,6 @@
 //! What a broker reports to `highwater cluster health` beyond Kafka's APIs.
 //!
-//! Today's command line uses the API DescribeFindings. Earlier ones read the reports below, which are frozen. Each is a read-only config
-//! of the broker, with a comma-separated list as its value. DescribeConfigs returns one only if the request names it, so other tools
-//! never see it, and other brokers return nothing.
+//! Findings go through the API DescribeFindings. [`VERSION`], [`TOPIC_COUNT`] and [`TRANSACTION_COUNT`] are read-only configs of the broker.
 
 pub(crate) mod copies;
 mod findings;
@@ -13,7 +11,6 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub(crate) use findings::Findings;
-pub use keys::PLAIN_REPORTS;
 
 use crate::config::{Config, FlushPolicy};
 use crate::coordinator::{Coordinators, Transactions};
@@ -25,63 +22,8 @@ use crate::wire::Str;
 /// The broker's release.
 pub const VERSION: &str = "highwater.status.version";
 
-/// The replicas that are online with known corruption, as `TOPIC-PARTITION`.
-pub const CORRUPT_REPLICAS: &str = "highwater.status.corrupt.replicas";
-
-/// The replicas whose logs have failed, as `TOPIC-PARTITION`.
-pub const FAILED_REPLICAS: &str = "highwater.status.failed.replicas";
-
-/// The internal topics that have fewer replicas than are configured, although the cluster has more brokers.
-pub const SHORT_INTERNAL_TOPICS: &str = "highwater.status.short.internal.topics";
-
-/// The defaults that decide durability and retention, as `KEY=VALUE`. They should be equal on all brokers.
-pub const DEFAULTS: &str = "highwater.status.defaults";
-
-/// The only replicas of their partitions that have lost their logs with a data directory, as `TOPIC-PARTITION`.
-pub const LOST_REPLICAS: &str = "highwater.status.lost.replicas";
-
-/// The tiered replicas that have found an object missing or corrupt, as `TOPIC-PARTITION`.
-pub const LOST_OBJECTS: &str = "highwater.status.lost.objects";
-
-/// The tiered replicas that cannot read an object, as `TOPIC-PARTITION:CAUSE`.
-pub const UNREADABLE_OBJECTS: &str = "highwater.status.unreadable.objects";
-
-/// The directories in the object store with objects that arrived after `highwater recover`.
-pub const UNRECOVERED_OBJECTS: &str = "highwater.status.unrecovered.objects";
-
-/// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's. `behind` means that it has
-/// objects of another history of this cluster, or a recovered successor, and `original` that the broker has seen that history start.
-pub const STORE: &str = "highwater.status.store";
-
-/// The keys of the markers that stop the deletion of objects, because another history or cluster may need them.
-pub const OTHER_HISTORIES: &str = "highwater.status.other.histories";
-
-/// The ids of the nodes whose metadata went back in time.
-pub const WENT_BACK: &str = "highwater.status.went.back";
-
-/// The names of the quarantined directories that may have records which `highwater recover` has left out, or which a leader lacks.
-/// Also the names of the files that record a rolled-back log.
-pub const UNRECOVERED: &str = "highwater.status.unrecovered";
-
-/// The entry of [`UNRECOVERED`] for later metadata than a recovery has used. `@NODE` follows it, because brokers relay it for controllers.
+/// The file, relative to the data directory, that reports later metadata than a recovery has used.
 pub const LATER_METADATA: &str = "__cluster_metadata-0/metadata-rolled-back";
-
-/// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
-/// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`.
-/// The epoch is -1 if the directory has lost that record. A further field can have the checksum of its batch.
-pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
-
-/// The markers of the latest commits, as `TOPIC:PARTITION:PRODUCER_ID:EPOCH`.
-pub const LAST_COMMITS: &str = "highwater.status.last.commits";
-
-/// The positions of those markers, as `TOPIC_ID:PARTITION:OFFSET:LEADER_EPOCH:PRODUCER_ID`.
-pub const COMMIT_MARKERS: &str = "highwater.status.commit.markers";
-
-/// The offsets that open transactions would commit, as `TOPIC:PARTITION:OFFSET:GROUP`. A comma in a group's name is a question mark.
-pub const PENDING_OFFSETS: &str = "highwater.status.pending.offsets";
-
-/// The ids of the nodes of another cluster that this broker or the active controller is rejecting.
-pub const FOREIGN_NODES: &str = "highwater.status.foreign.nodes";
 
 /// The number of the cluster's topics, and of the transactional ids that this broker coordinates. ACLs shorten the listings of both
 /// without notice, and these show whether one is complete.
@@ -136,6 +78,7 @@ pub(crate) fn short_internal_topics<'a>(
         })
 }
 
+/// Returns the defaults that decide durability and retention. They should be equal on all brokers.
 pub(crate) fn defaults(image: &Image, config: &Config) -> Vec<(&'static str, String)> {
     let topic = Topic {
         id: Default::default(),

@@ -177,7 +177,7 @@ impl Node {
         })
     }
 
-    /// Returns the keys and values of [`health::DEFAULTS`]. A controller-only node has none.
+    /// Returns the defaults that decide durability and retention, which should be equal on all brokers. A controller-only node has none.
     pub fn defaults(&self) -> Vec<(&'static str, String)> {
         if !self.config.is_broker {
             return Vec::new();

@@ -1,9 +1,11 @@
 //! Voters start on old copies of their disks, or on empty ones.
 
+use std::collections::BTreeSet;
+
 use highwater_client_sim::Whom;
-use highwater_core::health::{FOREIGN_NODES, LOST_REPLICAS, UNRECOVERED, WENT_BACK};
-use highwater_core::wire::generated::DescribeConfigsRequest;
-use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+use highwater_core::finding::Kind;
+use highwater_core::health::{LATER_METADATA, ROLLED_BACK};
+use highwater_core::wire::generated::{DescribeFindingsRequest, DescribeFindingsResponse};
 use highwater_io_sim::fault::{self, DiskImage};
 use highwater_sim::{Cluster, ClusterBuilder, Simulation, sleep};
 
@@ -55,19 +57,35 @@ fn has_new_topic(cluster: &Cluster, node: i32) -> bool {
         .any(|(path, _)| path.to_string_lossy().contains("/new-0/0"))
 }
 
-pub(crate) async fn reported(cluster: &Cluster, broker: i32, report: &'static str) -> String {
-    let request = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: 4,
-            resource_name: broker.to_string().into(),
-            configuration_keys: Some(vec![report.into()]),
-        }],
-        ..Default::default()
-    };
-    let mut client = client(cluster);
-    let response = client.ask(Whom::Broker(broker), "describe", &request, |_| (0, None));
-    let value = response.await.unwrap().results[0].configs[0].value.clone();
-    value.unwrap().to_string()
+pub(crate) async fn findings(cluster: &Cluster, broker: i32) -> DescribeFindingsResponse {
+    let (mut client, request) = (client(cluster), DescribeFindingsRequest::default());
+    let response = client.ask(Whom::Broker(broker), "describe", &request, |it| {
+        (it.error_code, None)
+    });
+    response.await.unwrap()
+}
+
+fn subjects(response: &DescribeFindingsResponse, kind: Kind) -> impl Iterator<Item = String> {
+    let found = response
+        .findings
+        .iter()
+        .filter(move |it| *it.kind == *kind.name());
+    found.map(|it| it.subject.to_string())
+}
+
+/// Returns the subjects of a broker's findings of one kind, separated by commas.
+pub(crate) async fn reported(cluster: &Cluster, broker: i32, kind: Kind) -> String {
+    Vec::from_iter(subjects(&findings(cluster, broker).await, kind)).join(",")
+}
+
+/// Returns the names of a broker's reports of later metadata, rolled-back logs and unrecovered copies, separated by commas.
+pub(crate) async fn unrecovered(cluster: &Cluster, broker: i32) -> String {
+    let response = findings(cluster, broker).await;
+    let later = subjects(&response, Kind::LaterMetadata).map(|id| format!("{LATER_METADATA}@{id}"));
+    let losses =
+        BTreeSet::from_iter(subjects(&response, Kind::RolledBack).map(|it| it + ROLLED_BACK));
+    let copies = subjects(&response, Kind::UnrecoveredCopy);
+    Vec::from_iter(later.chain(losses).chain(copies)).join(",")
 }
 
 #[test]
@@ -87,12 +105,12 @@ fn a_restored_controller_stops_and_its_latest_disk_brings_the_cluster_back() {
         let why = cluster.exit_status(1).unwrap().unwrap_err();
         let witness = (2..=4).find(|id| why.contains(&format!("node {id} has evidence")));
         let witness = witness.unwrap();
-        assert_eq!(reported(&cluster, witness, WENT_BACK).await, "1");
+        assert_eq!(reported(&cluster, witness, Kind::WentBack).await, "1");
         cluster.produce("new", "key", "value").await;
 
         restore(&cluster, &[1], &[latest]);
         cluster.create_topic("later", 1, &[]).await;
-        assert_eq!(reported(&cluster, witness, WENT_BACK).await, "");
+        assert_eq!(reported(&cluster, witness, Kind::WentBack).await, "");
         assert_eq!(cluster.records("new").await.len(), 2);
     });
 }
@@ -134,7 +152,7 @@ fn metadata_that_is_older_than_the_logs_is_reported_until_it_is_replaced() {
             cluster.restart(1);
             cluster.ready().await;
             sleep(SECOND).await;
-            assert_eq!(reported(&cluster, 1, WENT_BACK).await, expected);
+            assert_eq!(reported(&cluster, 1, Kind::WentBack).await, expected);
             stop(&cluster, &[1]).await;
         }
         assert!(has_new_topic(&cluster, 1));
@@ -165,8 +183,8 @@ fn metadata_from_before_a_restart_does_not_make_intact_directories_old_copies() 
             }
             sleep(15 * SECOND).await;
             for &node in nodes {
-                assert_ne!(reported(&cluster, node, WENT_BACK).await, "");
-                assert_eq!(reported(&cluster, node, LOST_REPLICAS).await, "");
+                assert_ne!(reported(&cluster, node, Kind::WentBack).await, "");
+                assert_eq!(reported(&cluster, node, Kind::LostReplica).await, "");
             }
         });
     }
@@ -188,11 +206,11 @@ fn brokers_report_a_node_of_another_cluster_while_the_controller_rejects_it() {
         cluster.restart(3);
         for _ in 0..5 {
             sleep(5 * SECOND).await;
-            assert_eq!(reported(&cluster, 2, FOREIGN_NODES).await, "3");
+            assert_eq!(reported(&cluster, 2, Kind::ForeignNode).await, "3");
         }
         cluster.crash(3);
         sleep(12 * SECOND).await;
-        assert_eq!(reported(&cluster, 2, FOREIGN_NODES).await, "");
+        assert_eq!(reported(&cluster, 2, Kind::ForeignNode).await, "");
     });
 }
 
@@ -235,12 +253,7 @@ fn one_brokers_report_of_later_metadata_suspends_retention_everywhere_while_it_i
             fault::shorten(witness, path, old_len).unwrap();
             restore(&cluster, &[1, 2], &backup);
             cluster.restart(3);
-            until(async || {
-                reported(&cluster, 2, UNRECOVERED)
-                    .await
-                    .ends_with("rolled-back@3")
-            })
-            .await;
+            until(async || unrecovered(&cluster, 2).await.ends_with("rolled-back@3")).await;
             configure(&cluster, "retention.ms", "1").await.unwrap();
             restart_all(&cluster).await;
             stop(&cluster, &[3]).await;
@@ -265,7 +278,7 @@ fn a_controllers_report_of_later_metadata_lasts_until_it_is_unregistered() {
         let machine = madsim::runtime::Handle::current()
             .get_node(cluster.machine(3))
             .unwrap();
-        let report = std::path::Path::new("/data").join(highwater_core::health::LATER_METADATA);
+        let report = std::path::Path::new("/data").join(LATER_METADATA);
         machine
             .spawn(async move { highwater_io_sim::disk::create_dir_all(&report).await })
             .await
@@ -273,7 +286,7 @@ fn a_controllers_report_of_later_metadata_lasts_until_it_is_unregistered() {
             .unwrap();
         stop(&cluster, &[3]).await;
         cluster.restart(3);
-        let is_reported = async || reported(&cluster, 4, UNRECOVERED).await.ends_with("@3");
+        let is_reported = async || unrecovered(&cluster, 4).await.ends_with("@3");
         until(async || is_reported().await).await;
         stop(&cluster, &[3]).await;
         sleep(5 * SECOND).await;

@@ -1,14 +1,25 @@
 //! Replicas whose records differ from their leader's, after a broker has run on an old copy of its disk or on an empty one.
 
 use highwater_client_sim::{Config, KafkaProducer};
-use highwater_core::health::{FAILED_REPLICAS, LOST_REPLICAS, QUARANTINED_REPLICAS, UNRECOVERED};
+use highwater_core::finding::Kind;
 use highwater_io_sim::fault;
-use highwater_sim::{Simulation, sleep};
+use highwater_sim::{Cluster, Simulation, sleep};
 
-use crate::forks::{reported, restore, simulation, stop};
+use crate::forks::{findings, reported, restore, simulation, stop, unrecovered};
 use crate::moves::{move_to, reassign};
 use crate::roles::{SECOND, partitions, separate_roles, until};
 use crate::tiering::configure;
+
+/// Returns the records of a broker's quarantined copies that the leaders must have, each as its copy's name and its offset.
+async fn expected_records(cluster: &Cluster, broker: i32) -> Vec<(String, i64)> {
+    let copies = findings(cluster, broker).await.copies;
+    let records = copies.iter().flat_map(|copy| {
+        copy.committed
+            .iter()
+            .map(|it| (copy.name.to_string(), it.offset))
+    });
+    records.collect()
+}
 
 #[test]
 fn a_replica_with_records_that_its_leader_lacks_survives_its_reassignment() {
@@ -31,7 +42,7 @@ fn a_replica_with_records_that_its_leader_lacks_survives_its_reassignment() {
             if has_compared {
                 cluster.restart(3);
                 sleep(5 * SECOND).await;
-                assert_eq!(reported(&cluster, 3, FAILED_REPLICAS).await, "t-0");
+                assert_eq!(reported(&cluster, 3, Kind::FailedReplica).await, "t-0");
             }
             if !is_running {
                 stop(&cluster, &[3]).await;
@@ -46,14 +57,14 @@ fn a_replica_with_records_that_its_leader_lacks_survives_its_reassignment() {
                 (files.iter()).any(|(path, _)| path.to_string_lossy().contains("-stray/0")),
                 "{files:?}"
             );
-            let names = reported(&cluster, 3, UNRECOVERED).await;
+            let names = unrecovered(&cluster, 3).await;
             assert_eq!(names.starts_with("t-0."), has_compared, "{names}");
             // Otherwise the health check asks the leader for offset 0.
-            let stray = reported(&cluster, 3, QUARANTINED_REPLICAS).await;
+            let stray = expected_records(&cluster, 3).await;
             assert_eq!(
-                stray.split(':').nth(3),
-                (!has_compared).then_some("0"),
-                "{stray}"
+                stray.first().map(|it| it.1),
+                (!has_compared).then_some(0),
+                "{stray:?}"
             );
         });
     }
@@ -88,10 +99,13 @@ fn the_last_copy_is_quarantined_and_reported_however_its_broker_returns() {
             }
             cluster.restart(3);
             sleep(5 * SECOND).await;
-            let entry = reported(&cluster, 3, QUARANTINED_REPLICAS).await;
-            assert!(entry.contains(suffix), "{case}: {entry}");
+            let records = expected_records(&cluster, 3).await;
+            assert!(
+                records.iter().any(|(name, _)| name.contains(suffix)),
+                "{case}: {records:?}"
+            );
             assert_eq!(
-                reported(&cluster, 3, UNRECOVERED).await == "t-0-rolled-back",
+                unrecovered(&cluster, 3).await == "t-0-rolled-back",
                 case == "os"
             );
         });
@@ -116,8 +130,8 @@ fn an_overruled_directory_is_compared_at_the_last_record_that_the_election_kept(
             cluster.restart(node);
             sleep(10 * SECOND).await;
         }
-        let entry = reported(&cluster, 3, QUARANTINED_REPLICAS).await;
-        assert_eq!(entry.split(':').nth(3), Some("0"), "{entry}");
+        let records = expected_records(&cluster, 3).await;
+        assert_eq!(records.first().map(|it| it.1), Some(0), "{records:?}");
     });
 }
 
@@ -141,7 +155,7 @@ fn only_the_latest_copy_of_a_replaced_disk_ends_its_loss() {
             stop(&cluster, &[2]).await;
             restore(&cluster, &[2], &[disk]);
             sleep(10 * SECOND).await;
-            assert_eq!(reported(&cluster, 2, LOST_REPLICAS).await, lost);
+            assert_eq!(reported(&cluster, 2, Kind::LostReplica).await, lost);
         }
     });
 }
@@ -209,7 +223,7 @@ fn a_replicated_partition_shows_that_a_broker_with_an_only_copy_went_back() {
             let marker =
                 (is_restored && victim == holder).then(|| format!("broker.{victim}-rolled-back"));
             assert_eq!(
-                reported(&cluster, 5 - victim, UNRECOVERED).await,
+                unrecovered(&cluster, 5 - victim).await,
                 marker.unwrap_or_default()
             );
         });
@@ -228,7 +242,7 @@ fn a_lost_replica_is_still_reported_after_its_reassignment() {
         sleep(10 * SECOND).await;
         move_to(&cluster, &[3]).await;
         sleep(SECOND).await;
-        assert_eq!(reported(&cluster, 2, UNRECOVERED).await, "t-0-rolled-back");
+        assert_eq!(unrecovered(&cluster, 2).await, "t-0-rolled-back");
     });
 }
 
@@ -280,8 +294,7 @@ fn a_broker_reports_its_snapshot_if_a_partition_relies_on_it() {
                 cluster.restart(1);
                 restore(&cluster, restored, &snapshots);
                 sleep(6 * SECOND).await;
-                let reports = reported(&cluster, 2, UNRECOVERED).await
-                    + &reported(&cluster, 3, UNRECOVERED).await;
+                let reports = unrecovered(&cluster, 2).await + &unrecovered(&cluster, 3).await;
                 assert_eq!(
                     reports.starts_with("broker."),
                     is_lost,
@@ -363,7 +376,7 @@ fn a_diverged_replica_wins_an_unclean_election_with_the_longest_log() {
         sleep(8 * SECOND).await;
         cluster.restart(3);
         sleep(3 * SECOND).await;
-        assert_eq!(reported(&cluster, 3, FAILED_REPLICAS).await, "t-0");
+        assert_eq!(reported(&cluster, 3, Kind::FailedReplica).await, "t-0");
         stop(&cluster, &[2]).await;
         cluster.restart(4);
         sleep(5 * SECOND).await;
@@ -389,11 +402,7 @@ fn a_leader_reports_a_follower_whose_other_partition_has_restarted_with_it() {
             stop(&cluster, &[2, 3]).await;
             restore(&cluster, &[2, 3], &snapshots);
             sleep(6 * SECOND).await;
-            assert!(
-                reported(&cluster, 4, UNRECOVERED)
-                    .await
-                    .starts_with("broker.")
-            );
+            assert!(unrecovered(&cluster, 4).await.starts_with("broker."));
         });
 }
 
@@ -414,10 +423,7 @@ fn a_snapshot_is_reported_also_after_a_start_on_an_empty_disk() {
             stop(&cluster, &[2]).await;
             restore(&cluster, &[2], &[snapshot]);
             sleep(5 * SECOND).await;
-            assert_eq!(
-                reported(&cluster, 2, UNRECOVERED).await,
-                "broker.2-rolled-back"
-            );
+            assert_eq!(unrecovered(&cluster, 2).await, "broker.2-rolled-back");
         });
 }
 
@@ -441,8 +447,8 @@ fn a_volume_that_is_mounted_late_is_no_rollback() {
         restore(&cluster, &[2], &[volume]);
         sleep(15 * SECOND).await;
         for node in 2..=4 {
-            assert_eq!(reported(&cluster, node, UNRECOVERED).await, "");
-            assert_eq!(reported(&cluster, node, LOST_REPLICAS).await, "");
+            assert_eq!(unrecovered(&cluster, node).await, "");
+            assert_eq!(reported(&cluster, node, Kind::LostReplica).await, "");
         }
     });
 }
@@ -471,10 +477,7 @@ fn an_earlier_disk_loss_does_not_hide_a_snapshot() {
             stop(&cluster, &[2]).await;
             restore(&cluster, &[2], &[snapshot]);
             sleep(5 * SECOND).await;
-            assert_eq!(
-                reported(&cluster, 2, UNRECOVERED).await,
-                "broker.2-rolled-back"
-            );
+            assert_eq!(unrecovered(&cluster, 2).await, "broker.2-rolled-back");
         });
 }
 

@@ -3,12 +3,11 @@
 use std::path::PathBuf;
 
 use highwater_client_sim::{Config, KafkaProducer};
-use highwater_core::health::UNRECOVERED;
 use highwater_io_sim::fault;
 use highwater_sim::{Cluster, sleep};
 
 use crate::deletion::delete_from;
-use crate::forks::{reported, restore, stop};
+use crate::forks::{restore, stop, unrecovered};
 use crate::roles::{SECOND, separate_roles, until};
 use crate::tiering::simulation;
 
@@ -67,7 +66,7 @@ fn interrupt(
         produce(&cluster, 1).await;
         until(async || files_with(&cluster, "highwater-put-back").is_empty()).await;
         let kept = format!("{:?}", files_with(&cluster, kept));
-        let reports = reported(&cluster, 2, UNRECOVERED).await;
+        let reports = unrecovered(&cluster, 2).await;
         for topic in TOPICS {
             assert!(kept.contains(&format!("/{topic}-0")), "{kept}");
             assert!(reports.contains(&format!("{topic}-0")), "{reports}");

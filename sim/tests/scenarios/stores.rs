@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use highwater_client_sim::{Config, KafkaProducer};
-use highwater_core::health::{FAILED_REPLICAS, STORE, UNRECOVERED};
+use highwater_core::finding::Kind;
 use highwater_io_sim::{fault, store};
 use highwater_sim::{Cluster, sleep};
 
-use crate::forks::reported;
+use crate::forks::{reported, unrecovered};
 use crate::roles::{SECOND, partitions, separate_roles, until};
 use crate::tiering::{
     EARLIEST_LOCAL, configure, create, keys, offset, offsets, produce, restart_all, simulation,
@@ -137,7 +137,7 @@ fn a_restored_backup_neither_overwrites_nor_deletes_later_objects() {
             )
         };
         let before = segments();
-        let is_behind = async || reported(&cluster, 1, STORE).await.contains("behind");
+        let is_behind = async || reported(&cluster, 1, Kind::LaterHistory).await == "1";
         assert!(!is_behind().await);
         cluster.crash(1);
         // The backup's next leader epoch is the one in which the later objects were written.
@@ -254,7 +254,10 @@ fn follower_keeps_replaced_records(policy: &'static str) {
 
         cluster.restart(follower);
         sleep(10 * SECOND).await;
-        assert_eq!(reported(&cluster, follower, FAILED_REPLICAS).await, "t-0");
+        assert_eq!(
+            reported(&cluster, follower, Kind::FailedReplica).await,
+            "t-0"
+        );
         let files = fault::files(cluster.machine(follower));
         let has_record = |(path, len): &(PathBuf, _)| {
             path.ends_with("t-0/00000000000000000002.log") && *len > 1_000
@@ -279,7 +282,7 @@ fn a_backup_that_starts_without_its_store_does_not_pass_for_the_original() {
         for (key, object) in objects {
             store::replace(&key, Some(object));
         }
-        until(async || reported(&cluster, 1, STORE).await.contains("behind")).await;
+        until(async || reported(&cluster, 1, Kind::LaterHistory).await == "1").await;
     });
 }
 
@@ -301,7 +304,7 @@ fn rolled_back_leader_is_reported(retention_bytes: &'static str, expected: &'sta
         let backups = [2, 3, 4].map(|node| (node, fault::copy_disk(cluster.machine(node))));
         produce(&cluster, 4).await;
         let leader = cluster.leader("t", 0).await;
-        assert_eq!(reported(&cluster, leader, UNRECOVERED).await, "");
+        assert_eq!(unrecovered(&cluster, leader).await, "");
         for (node, backup) in &backups {
             cluster.crash(*node);
             fault::restore_disk(cluster.machine(*node), backup);
@@ -311,7 +314,7 @@ fn rolled_back_leader_is_reported(retention_bytes: &'static str, expected: &'sta
             sleep(10 * SECOND).await;
             let mut names = String::new();
             for node in 2..=4 {
-                names += &reported(&cluster, node, UNRECOVERED).await;
+                names += &unrecovered(&cluster, node).await;
             }
             // Which brokers also report their bookmarks depends on the order of their registrations.
             for node in 2..=4 {
