@@ -95,7 +95,6 @@ pub use time::{Now, Time, TimerId, Timers, Wall};
 /// Kafka's APIs as a driver sees them: requests, responses, and which are served.
 pub mod api {
     pub use crate::handlers::api_versions;
-    pub use crate::older_releases::parse_listed_records;
     pub use crate::protocol::{
         APIS, Api, Body, Client, Control, FetchReply, Origin, Produce, ProducePartition,
         ProduceTopic, RecordsResponse, Reply, Request, Response, decode, decode_from, served,

@@ -315,8 +315,7 @@ pub(super) async fn reset_offsets(Call { client, params, .. }: Call<'_>) -> Outc
         .await?
         .summary(name);
     let rows = Vec::from_iter(reset::changes(&before, &after).iter().map(|it| {
-        // `now` is a released key.
-        json!({"topic": it.topic, "partition": it.partition, "before": it.before, "after": it.after, "now": null})
+        json!({"topic": it.topic, "partition": it.partition, "before": it.before, "after": it.after})
     }));
     let confirm = json!([after, fingerprint(client, &before, &after).await?]);
     preview(

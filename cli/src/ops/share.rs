@@ -8,9 +8,7 @@ use highwater_core::wire::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
 use highwater_core::wire::generated::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
-use highwater_core::wire::generated::describe_share_group_offsets_request::{
-    DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
-};
+use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use highwater_core::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
 use highwater_core::wire::generated::{
     AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest,
@@ -62,19 +60,10 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
 
 /// Returns the state of all partitions that the group has. A partition may have an error code instead.
 pub(crate) async fn offsets(client: &mut Client, group: &str) -> Result<Offsets, Error> {
-    offsets_in(client, group, None).await
-}
-
-/// As [`offsets`], for these partitions if any are named.
-pub(crate) async fn offsets_in(
-    client: &mut Client,
-    group: &str,
-    topics: Option<Vec<DescribeShareGroupOffsetsRequestTopic>>,
-) -> Result<Offsets, Error> {
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![DescribeShareGroupOffsetsRequestGroup {
             group_id: group.into(),
-            topics,
+            topics: None,
         }],
     };
     let what = format!("offsets of share group {group}");

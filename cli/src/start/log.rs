@@ -23,34 +23,6 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// What the names of modules that log begin with.
 const MODULES: [&str; 2] = ["highwater", "openraft"];
 
-/// The node's modules of release 12af9a4b, each with the module that has its log lines now.
-const MOVED_MODULES: [(&str, &str); 11] = [
-    ("conn", "network::connection"),
-    ("data_format", "storage::data_format"),
-    ("guests", "network::connection_limits"),
-    ("listen", "network::listeners"),
-    ("logs", "storage"),
-    ("notes", "telemetry::notes"),
-    ("operators", "monitoring"),
-    ("quorum::cluster_id", "peers::cluster_id"),
-    ("remote", "tiering"),
-    ("security", "network::security"),
-    ("shell", "shard"),
-];
-
-/// Returns a filter's directive with the current name of its module.
-fn with_current_module(directive: &str) -> String {
-    let moved = |(old, new): &(&str, &str)| {
-        let rest = directive.strip_prefix("highwater::")?.strip_prefix(old)?;
-        let is_whole_name = rest.is_empty() || rest.starts_with([':', '=', '[']);
-        is_whole_name.then(|| format!("highwater::{new}{rest}"))
-    };
-    MOVED_MODULES
-        .iter()
-        .find_map(moved)
-        .unwrap_or_else(|| directive.to_owned())
-}
-
 /// Who reads the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(crate) enum LogFormat {
@@ -87,7 +59,7 @@ struct Lines {
 /// # Errors
 /// What is wrong with it.
 pub(super) fn filter(asked: &str) -> Result<EnvFilter, String> {
-    // Release de8bfa8 started with this name.
+    // Python and syslog call the level `warning`.
     let asked = if asked.eq_ignore_ascii_case("warning") {
         "warn"
     } else {
@@ -105,7 +77,6 @@ pub(super) fn filter(asked: &str) -> Result<EnvFilter, String> {
                 .to_owned(),
         );
     }
-    let asked = Vec::from_iter(asked.split(',').map(with_current_module)).join(",");
     // What the Raft library says of each of its messages is of use to those who ask for it.
     EnvFilter::try_new(format!("openraft=error,object_store=error,{asked}"))
         .map_err(|error| error.to_string())
@@ -240,20 +211,6 @@ mod tests {
     use std::sync::mpsc;
 
     use super::*;
-
-    #[test]
-    fn a_filter_with_a_released_module_name_selects_its_successor() {
-        for (given, current) in [
-            (
-                "highwater::conn=debug",
-                "highwater::network::connection=debug",
-            ),
-            ("highwater::logs::journal", "highwater::storage::journal"),
-            ("highwater::config=off", "highwater::config=off"),
-        ] {
-            assert_eq!(with_current_module(given), current);
-        }
-    }
 
     #[test]
     fn a_slip_of_the_pen_does_not_silence_the_log() {

@@ -11,7 +11,6 @@ use crate::handlers::once::once;
 use crate::handlers::share_groups::{check_group, message_of};
 use crate::ids::{BrokerId, ReqId};
 use crate::image::Image;
-use crate::older_releases;
 use crate::protocol::{Asked, Body, Response, by_topic, list_offsets_call};
 use crate::replica::ReplicaTable;
 use crate::turn::{Call, Describing, LagRow, Parked, Turn};
@@ -34,6 +33,9 @@ use crate::wire::{Str, Uuid};
 
 /// How long a description waits for the partitions' leaders. After that their lag is unknown.
 const LAG_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The message of Kafka's share coordinator.
+const NEGATIVE_PARTITION: &str = "The partition id cannot be a negative number.";
 
 pub(crate) fn describe_share_group_offsets(
     turn: &mut Turn<'_>,
@@ -175,12 +177,14 @@ impl Describing {
                 let rows = once(numbers, |number| *number)
                     .enumerate()
                     .map(|(row_at, number)| {
-                        if let Some(index) = older_releases::peeked_partition(number) {
-                            let stored = stored.and_then(|stored| stored.get(&(topic_id, index)));
-                            return older_releases::peek_row(
-                                index,
-                                stored.map(|stored| stored.list_unfinished(index)),
-                            );
+                        if number < 0 {
+                            return DescribedPartition {
+                                partition_index: number,
+                                start_offset: -1,
+                                error_code: ErrorCode::InvalidRequest.code(),
+                                error_message: Some(NEGATIVE_PARTITION.into()),
+                                ..Default::default()
+                            };
                         }
                         let stored = stored.and_then(|stored| stored.get(&(topic_id, number)));
                         let Some(progress) = stored

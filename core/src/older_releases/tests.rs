@@ -75,21 +75,3 @@ fn a_registration_may_list_its_incarnations_as_directories() {
     upgrade_registration(&mut sent);
     assert_eq!(sent, new);
 }
-
-#[test]
-fn a_list_of_records_keeps_its_text() {
-    for text in [
-        "4:acquired:1:0 5:dead:3:0 7:waiting:2:99 9:unread",
-        "4:waiting:1:0",
-    ] {
-        let row = peek_row(2, parse_listed_records(2, text));
-        assert_eq!(
-            (
-                peeked_partition(row.partition_index),
-                row.error_message.as_deref()
-            ),
-            (Some(2), Some(text))
-        );
-    }
-    assert_eq!(parse_listed_records(2, "no such partition"), None);
-}

@@ -25,7 +25,7 @@ pub(super) enum Endpoint {
 
 /// Returns the `ssl.*` options of a JAAS entry, and why its key store was left out of them, if it was.
 ///
-/// Release 0.3.0 ignored the key store, so an unusable one must not fail a login at a provider that needs no certificate.
+/// An unusable key store must not fail a login at a provider that needs no certificate.
 pub(super) fn https_options(
     jaas: Option<&Entry>,
 ) -> (BTreeMap<String, String>, Option<ConfigError>) {

@@ -34,7 +34,6 @@ const FULL: &str = "full";
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) enum Step {
     /// The feature is on. Each client draws its operations from its machine's stream.
-    #[serde(alias = "clients")]
     Feature(Feature),
     /// The buggify site with this index in [`SITES`] fires until the faults end.
     Buggify { site: usize, seed: u64 },

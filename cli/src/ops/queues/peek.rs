@@ -4,15 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use highwater_batches::Record;
-use highwater_client::{Client, Error, When, Whom};
+use highwater_client::{Client, When, Whom};
 use highwater_core::Offset;
-use highwater_core::api::parse_listed_records;
 use highwater_core::wire::generated::ListShareRecordsRequest;
-use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
 use highwater_core::wire::generated::list_share_records_response::{ListedPartition, ListedRecord};
 
 use super::check_queue;
-use crate::ops::{share, topics};
+use crate::ops::topics;
 use crate::out::{Failure, warn};
 use crate::time;
 
@@ -169,31 +167,5 @@ async fn list(
     let response = client.ask(Whom::Coordinator(queue), &what, &request, |response| {
         (response.error_code, response.error_message.clone())
     });
-    match response.await {
-        Err(Error::Versions { .. }) => list_on_older_release(client, queue, partitions).await,
-        response => Ok(response?.partitions),
-    }
-}
-
-/// Asks a coordinator of release 0.3.0, which takes the complement of a partition's index as a request for its list.
-async fn list_on_older_release(
-    client: &mut Client,
-    queue: &str,
-    partitions: &[i32],
-) -> Result<Vec<ListedPartition>, Failure> {
-    let wanted = DescribeShareGroupOffsetsRequestTopic {
-        topic_name: queue.into(),
-        partitions: partitions.iter().map(|index| !index).collect(),
-    };
-    let rows = share::offsets_in(client, queue, Some(vec![wanted])).await?;
-    let lists = rows.into_values().flatten().filter_map(|row| {
-        let (partition, text) = (!row.partition_index, row.error_message?);
-        let unknown = || {
-            Failure::Said(format!(
-                "the broker does not list the jobs of {queue}-{partition}: {text}"
-            ))
-        };
-        Some(parse_listed_records(partition, &text).ok_or_else(unknown))
-    });
-    lists.collect()
+    Ok(response.await?.partitions)
 }

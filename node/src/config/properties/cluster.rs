@@ -34,7 +34,7 @@ pub(super) fn settings(
     settings.bootstrap_servers = bootstrap_servers(pairs, settings)?;
     let me = settings.config.broker.0;
     match (settings.is_controller, settings.voters.contains_key(&me)) {
-        // Release 5cb0c9f ran such a node with both roles.
+        // The node cannot work without the controller role, so it gets that role and a warning.
         (false, is_voter) if is_voter || settings.is_standalone() => {
             settings.is_controller = true;
             warnings.push(match is_voter {
@@ -129,7 +129,7 @@ fn peer_listener(
     let me = settings.config.broker.0;
     let is_optional = settings.is_standalone() && settings.config.is_broker;
     let listen = match listeners::brokers(pairs) {
-        // Earlier releases ignored a single node's controller listener.
+        // A single node works without a controller listener.
         Err(why) if is_optional => {
             warnings.push(format!("{why}; no other node can join"));
             None

@@ -1,7 +1,6 @@
 //! The settings of consumer groups (KIP-848).
 //!
-//! Earlier releases accepted these keys and ignored them. So a value that only contradicts another, or names a plugin of Kafka,
-//! causes a warning and does not prevent the start.
+//! A value that only contradicts another, or names a plugin of Kafka, causes a warning and does not prevent the start.
 
 use highwater_core::coordinator::{Assignor, ConsumerGroupSettings, MigrationPolicy};
 

@@ -71,7 +71,7 @@ fn advertise(
     if told.is_empty() {
         return Ok(());
     }
-    // Release de8bfa8 paired the only two addresses whatever their names.
+    // One listener and one advertised address belong together, whatever their names.
     if let ([(name, _)], [listener]) = (&mut told[..], &*listeners)
         && *name != listener.name
         && protocol(pairs, name) == Ok(Protocol::default())

@@ -1,6 +1,6 @@
 //! The settings of share groups (KIP-932).
 //!
-//! Earlier releases accepted these keys and ignored them, so a value that only contradicts another causes a warning.
+//! A value that only contradicts another causes a warning and does not prevent the start.
 
 use highwater_core::share::{MAX_DELIVERY_LIMIT, ShareGroupSettings};
 

@@ -1,7 +1,6 @@
 //! The settings of Streams groups (KIP-1071).
 //!
-//! Earlier releases accepted these keys and ignored them. So a value that only contradicts another causes a warning and does not
-//! prevent the start.
+//! A value that only contradicts another causes a warning and does not prevent the start.
 
 use highwater_core::coordinator::StreamsGroupSettings;
 
