@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use highwater_client::{Client, Error, Whom};
+use highwater_core::ErrorCode;
 use highwater_core::health::DESCRIBE_UNCLEAN_ELECTION;
-use highwater_core::metadata::{METADATA_VERSION, MIN_METADATA_VERSION};
+use highwater_core::metadata::METADATA_VERSION;
 use highwater_core::wire::generated::ElectLeadersRequest;
 use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
 use serde_json::json;
@@ -125,12 +126,12 @@ async fn describe_unclean(
     let can_describe = crate::ops::brokers::features(client)
         .await?
         .iter()
-        .any(|row| row.name == METADATA_VERSION && row.level >= MIN_METADATA_VERSION);
+        .any(|row| row.name == METADATA_VERSION);
     if !can_describe {
         return Ok(None);
     }
     // A broker reports its log with the next heartbeat after a partition has lost its leader.
-    let is_early = |error: &Error| error.to_string().contains("has not reported its log yet");
+    let is_early = |error: &Error| error.code() == Some(ErrorCode::BrokerNotAvailable.code());
     for _ in 0..REPORT_ATTEMPTS {
         let plan = request(client, topics, DESCRIBE_UNCLEAN_ELECTION).await?;
         if !plan.failures.iter().any(is_early) {
@@ -160,7 +161,7 @@ pub(super) async fn elect(
     let done = match plan {
         Some(plan) if command.dry_run => plan,
         None if command.dry_run => {
-            let why = "this cluster cannot describe an election: it needs Highwater, after `highwater cluster upgrade`";
+            let why = "this cluster cannot describe an election: only Highwater can";
             return Err(Failure::Said(why.to_owned()));
         }
         plan => {
