@@ -82,8 +82,7 @@ enum Command {
     },
     /// Finish an upgrade by raising highwater.metadata.version. This cannot be undone.
     ///
-    /// Until the level is raised, a node can go back to its previous release, if that is 0.4.0 or later. Releases before 0.4.0 refuse a
-    /// data directory as soon as a later release has started on it. See docs/upgrading.md.
+    /// A node can go back to 0.5.0 until the level is raised beyond 5, the highest that 0.5.0 supports. See docs/upgrading.md.
     Upgrade,
 }
 
@@ -225,7 +224,7 @@ fn show(
             out.rows(columns, rows)?;
         }
     }
-    if let Some(notice) = upgrade.and_then(upgrade::notice) {
+    if let Some(notice) = upgrade.and_then(Upgrade::notice) {
         out.line("")?;
         out.text(&notice)?;
     }

@@ -6,6 +6,7 @@ use highwater_client::health::{self, Diagnosis, Found, Health};
 use serde_json::json;
 
 use crate::ops::health::{Report, check_stop};
+use crate::ops::upgrade;
 use crate::out::{Failure, Out, cell, warn};
 
 /// How many findings or partitions of a list the text names.
@@ -28,6 +29,7 @@ pub(super) async fn show(
         return show_can_stop(client, out, node).await;
     }
     let health = health::check(client, &warn).await?;
+    upgrade::warn_if_unfinished(client, &health.seen.live).await;
     let (warnings, failures): (Vec<_>, Vec<_>) = health
         .diagnoses
         .iter()

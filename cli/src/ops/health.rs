@@ -7,7 +7,7 @@ use highwater_client::Client;
 use highwater_client::admin::complete;
 use highwater_client::health::{assess, ids, observe};
 
-use super::{brokers, moves, quorum, topics};
+use super::{brokers, moves, quorum, topics, upgrade};
 use crate::out::{Failure, warn};
 
 pub(crate) use report::{Overview, Report, StopCheck};
@@ -22,6 +22,7 @@ pub(crate) async fn overview(client: &mut Client) -> Result<Overview, Failure> {
     }
     let health = assess(client, seen, true, &warn).await;
     let seen = &health.seen;
+    upgrade::warn_if_unfinished(client, &seen.live).await;
     let mut overview = Overview {
         report: Report::from(&health),
         is_quorum_denied: seen.is_quorum_denied,
@@ -82,6 +83,7 @@ pub(crate) async fn check_stop(client: &mut Client, node: i32) -> Result<StopChe
         adding,
     )
     .await;
+    upgrade::warn_if_unfinished(client, &seen.live).await;
     let problems = problems(&[
         ("there is no active controller", seen.controller.is_none()),
         ("the quorum would lose its majority", loses_quorum),

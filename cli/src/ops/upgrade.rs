@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use highwater_client::health::ids;
 use highwater_client::{Client, Whom};
 use highwater_core::metadata::METADATA_VERSION;
 use highwater_io_real::clock;
 
 use super::brokers::{Brokers, Feature, api_versions_request, version};
 use super::quorum::Quorum;
+use crate::out::warn;
 
 /// For each broker. One that hangs must not hide the description of the cluster.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,13 +36,35 @@ impl Upgrade {
     pub(crate) fn is_unfinished(&self) -> Option<bool> {
         (!matches!(self, Self::Unknown(_))).then_some(*self != Self::Finished)
     }
+
+    /// Describes an upgrade that may be unfinished, with the next step.
+    pub(crate) fn notice(&self) -> Option<String> {
+        let next_step = "Once all nodes run the new release, run `highwater cluster upgrade`";
+        Some(match self {
+            Self::Finished => return None,
+            Self::Rolling => {
+                format!(
+                    "the upgrade is unfinished: the brokers run different releases. {next_step}"
+                )
+            }
+            Self::LevelNotRaised { level, supported } => format!(
+                "the upgrade is unfinished: {METADATA_VERSION} is {level}, and the brokers support {supported}. {next_step}"
+            ),
+            Self::Unknown(nodes) => format!(
+                "the release of these nodes is not known: {}. Only live brokers report it, to a user with DescribeConfigs on the cluster",
+                Vec::from_iter(nodes.iter().map(i32::to_string)).join(", ")
+            ),
+        })
+    }
 }
 
 /// What one broker says about its release.
 struct Release {
     broker: i32,
     max_level: i16,
-    /// Missing before 0.4.0, and for a user without DescribeConfigs on the cluster.
+    /// The cluster's level, if the broker knows it yet.
+    level: Option<i16>,
+    /// Missing for a user without DescribeConfigs on the cluster.
     version: Option<String>,
 }
 
@@ -52,17 +76,7 @@ pub(crate) async fn check(
     features: &[Feature],
 ) -> Option<Upgrade> {
     let feature = features.iter().find(|it| it.name == METADATA_VERSION)?;
-    let (mut releases, mut timeouts) = (Vec::new(), 0);
-    for broker in &brokers.live {
-        tokio::select! {
-            biased;
-            release = release(client, broker.id) => releases.extend(release),
-            () = clock::sleep(TIMEOUT) => timeouts += 1,
-        }
-        if timeouts == MAX_TIMEOUTS {
-            break;
-        }
-    }
+    let releases = releases(client, &ids(&brokers.live)).await;
     // A client cannot ask a controller that is not a broker.
     let voters = quorum.voters.iter().map(|voter| voter.replica_id);
     let brokers = brokers.live.iter().chain(&brokers.dead).map(|it| it.id);
@@ -73,15 +87,48 @@ pub(crate) async fn check(
     ))
 }
 
+/// Warns if these brokers show that an upgrade is unfinished. It never fails, so it cannot change the result of a health check.
+pub(crate) async fn warn_if_unfinished(client: &mut Client, brokers: &[i32]) {
+    let releases = releases(client, brokers).await;
+    // A broker may not have applied the latest raise yet.
+    let Some(level) = releases.iter().filter_map(|it| it.level).max() else {
+        return;
+    };
+    // With no nodes to account for, the result is never `Unknown`.
+    if let Some(notice) = compare(level, &releases, BTreeSet::new()).notice() {
+        warn(&notice);
+    }
+}
+
+/// Returns the releases of the Highwater brokers that respond.
+async fn releases(client: &mut Client, brokers: &[i32]) -> Vec<Release> {
+    let (mut releases, mut timeouts) = (Vec::new(), 0);
+    for &broker in brokers {
+        tokio::select! {
+            biased;
+            release = release(client, broker) => releases.extend(release),
+            () = clock::sleep(TIMEOUT) => timeouts += 1,
+        }
+        if timeouts == MAX_TIMEOUTS {
+            break;
+        }
+    }
+    releases
+}
+
 async fn release(client: &mut Client, broker: i32) -> Option<Release> {
     let request = api_versions_request();
     let response = client.once(Whom::Broker(broker), &request).await.ok()?;
     let mut supported = response.supported_features.iter();
+    let mut finalized = response.finalized_features.iter();
     Some(Release {
         broker,
         max_level: supported
             .find(|it| it.name == METADATA_VERSION)?
             .max_version,
+        level: finalized
+            .find(|it| it.name == METADATA_VERSION)
+            .map(|it| it.max_version_level),
         version: version(client, broker).await,
     })
 }
@@ -112,6 +159,7 @@ mod tests {
             .map(|(&(max_level, version), broker)| Release {
                 broker,
                 max_level,
+                level: Some(level),
                 version: version.map(str::to_owned),
             });
         compare(level, &Vec::from_iter(releases), (1..=nodes).collect())

@@ -148,3 +148,28 @@ fn an_equal_last_record_does_not_make_a_copy_with_other_evidence_redundant() {
         json!(["unknown", "unknown", "unknown"])
     );
 }
+
+#[test]
+fn health_warns_of_an_unfinished_upgrade_and_keeps_its_result() {
+    let fixture = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format-4");
+    let node = while_stopped(
+        Node::start("unfinished-upgrade"),
+        &format!("rm -r data; cp -R '{fixture}' data"),
+    );
+    wait_for_health(&node, HEALTHY);
+    let check = || ["cluster health", "cluster health --can-stop 1"].map(|it| node.run(it, ""));
+    let before = check();
+    node.ok("cluster upgrade");
+    node.wait_for("cluster -o json", r#""is_upgrade_unfinished":false"#);
+    assert_eq!(before[0].code, 0, "{}", before[0].stderr);
+    for (before, after) in before.iter().zip(check()) {
+        for part in [
+            "warning: the upgrade is unfinished: highwater.metadata.version is 4",
+            "run `highwater cluster upgrade`",
+        ] {
+            assert!(before.stderr.contains(part), "{}", before.stderr);
+            assert!(!after.stderr.contains(part), "{}", after.stderr);
+        }
+        assert_eq!(before.code, after.code);
+    }
+}
