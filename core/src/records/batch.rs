@@ -42,7 +42,7 @@ const LOG_OVERHEAD: usize = 12;
 /// The bits of the attributes that say how the records are packed.
 const CODEC: i16 = 0x07;
 
-/// How the records of a batch are packed. The numbers are those of a batch's attributes.
+/// The compression codec of a batch. The numbers are those of a batch's attributes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[allow(missing_docs, reason = "the names are the codecs'")]
 pub enum Compression {
