@@ -31,6 +31,12 @@ pub struct Walks {
 /// Draws numbers.
 pub(crate) struct Draw(SplitMix64);
 
+impl Default for Draw {
+    fn default() -> Self {
+        Self::new(0)
+    }
+}
+
 impl Draw {
     pub(crate) fn new(seed: u64) -> Self {
         Self(SplitMix64::seed_from_u64(seed))
