@@ -288,7 +288,7 @@ fn a_large_state_is_loaded_over_several_responses() {
 }
 
 #[test]
-fn unfinished_records_are_listed_for_today_s_command_line_and_for_that_of_0_3_0() {
+fn unfinished_records_are_listed_and_a_negative_partition_is_rejected() {
     let alone = &mut node_with(&DEAD_LETTERS);
     produce_plain(alone, 3);
     let mut a = Member::join(alone, "a");
@@ -323,14 +323,15 @@ fn unfinished_records_are_listed_for_today_s_command_line_and_for_that_of_0_3_0(
     };
     request.groups[0].group_id = "g".into();
     let topics = request.groups[0].topics.insert(vec![Default::default()]);
-    (topics[0].topic_name, topics[0].partitions) = ("t".into(), vec![!0]);
+    (topics[0].topic_name, topics[0].partitions) = ("t".into(), vec![-1]);
     let Reply::Body(Response::DescribeShareGroupOffsets(response)) =
         alone.ask(1, Body::DescribeShareGroupOffsets(request))
     else {
         panic!("no response");
     };
-    let text = response.groups[0].topics[0].partitions[0]
-        .error_message
-        .as_deref();
-    assert_eq!(text, Some("0:dead:1:0 2:waiting:1:0 3:unread"));
+    let row = &response.groups[0].topics[0].partitions[0];
+    assert_eq!(
+        (row.partition_index, row.error_code),
+        (-1, ErrorCode::InvalidRequest.code())
+    );
 }
