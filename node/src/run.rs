@@ -350,7 +350,7 @@ async fn door(address: &str) -> io::Result<net::Bound> {
         })
 }
 
-/// Binds the listener for other nodes. Earlier releases left it closed on a single node, so such a node starts without it if it must.
+/// Binds the listener for other nodes. A single node needs none, so it starts without it if it must.
 async fn bind_peer_listener(settings: &Settings) -> io::Result<Option<net::Bound>> {
     let Some(address) = &settings.brokers_listen else {
         return Ok(None);

@@ -31,7 +31,7 @@ pub(crate) struct Echo {
 pub(crate) struct Echoes {
     /// The number of this process's next frames.
     own: Number,
-    /// The latest frame from each node that is known to read an [`Echo`]. Release 0.3.0 does not.
+    /// The latest frame from each node that is known to read an [`Echo`].
     seen: BTreeMap<BrokerId, Number>,
 }
 

@@ -194,12 +194,7 @@ impl Broker {
             }
             Body::DescribeConfigs(request) => turn.reply(
                 id,
-                handlers::describe_configs(
-                    turn,
-                    (&self.replicas, &self.coordinators, &self.transactions),
-                    &asked.client,
-                    &request,
-                ),
+                handlers::describe_configs(turn, &self.transactions, &request),
             ),
             Body::DescribeFindings(_) => {
                 let services = (&self.replicas, &self.coordinators, &self.transactions);

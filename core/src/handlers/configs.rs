@@ -12,7 +12,7 @@ use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::health;
 use crate::image::{Described, ResourceType};
-use crate::protocol::{Client, Response};
+use crate::protocol::Response;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -30,8 +30,7 @@ const UNSET: usize = 1000;
 
 pub(crate) fn describe_configs(
     turn: &Turn<'_>,
-    (.., transactions): health::Services<'_>,
-    _: &Client,
+    transactions: &Coordinators<Transactions>,
     request: &DescribeConfigsRequest,
 ) -> Response {
     let asked = once(&request.resources, |asked| {

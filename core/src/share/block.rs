@@ -141,7 +141,7 @@ pub(super) fn decode(mut bytes: &[u8]) -> Option<Vec<Entry>> {
     Some(entries)
 }
 
-/// The unfinished records of a partition that are listed at most. For release 0.3.0 they must fit into a string of 32 KiB.
+/// The unfinished records of a partition that are listed at most.
 const MAX_LISTED: usize = 600;
 
 /// Lists the first unfinished records in a partition's stored blocks.

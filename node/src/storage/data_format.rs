@@ -1,4 +1,4 @@
-//! The format version of a data directory. docs/upgrading.md lists the versions.
+//! The format version of a data directory. docs/internals/compatibility.md describes the versions.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;

@@ -84,7 +84,7 @@ mod tests {
     use crate::records::build::{NewRecord, Producer, batch};
     use crate::recovery::{Recovery, Step};
 
-    /// The follower's own comparison does not cover a last batch that is committed, and a follower of 0.3.0 makes none.
+    /// The follower's own comparison does not cover a last batch that is committed.
     #[test]
     fn a_follower_whose_last_record_has_a_later_epoch_than_the_leaders_has_diverged() {
         let Step::Done(empty) = Recovery::new(alloc::vec::Vec::new(), None).step() else {
