@@ -124,16 +124,16 @@ pub struct Config {
     pub cleanup_policy: String,
     /// `compression.type`.
     pub compression_type: String,
-    /// `compression.gzip.level`, if it is set.
-    pub gzip_level: Option<i32>,
-    /// `compression.lz4.level`, if it is set.
-    pub lz4_level: Option<i32>,
-    /// `compression.zstd.level`, if it is set.
-    pub zstd_level: Option<i32>,
+    /// `compression.gzip.level`.
+    pub gzip_level: i32,
+    /// `compression.lz4.level`.
+    pub lz4_level: i32,
+    /// `compression.zstd.level`.
+    pub zstd_level: i32,
     /// `log.validate.compressed.batches`.
     pub validates_compressed_batches: bool,
-    /// `max.decompressed.message.bytes`, if it is set.
-    pub max_decompressed_bytes: Option<u32>,
+    /// `max.decompressed.message.bytes`.
+    pub max_decompressed_bytes: u32,
     /// `log.decompressed.batch.max.bytes`.
     pub max_decompressed_batch_bytes: usize,
     /// `log.lazy.open.threshold`: a broker with more replicas accepts clients before all its logs are open.
@@ -265,14 +265,14 @@ pub struct Config {
     pub has_turned_store_off: bool,
     /// `remote.log.delete.delay.ms`.
     pub remote_delete_delay_ms: i64,
-    /// `log.local.retention.ms`, if it is set.
-    pub local_retention_ms: Option<i64>,
-    /// `log.local.retention.bytes`, if it is set.
-    pub local_retention_bytes: Option<i64>,
-    /// `log.remote.copy.lag.ms`, if it is set.
-    pub copy_lag_ms: Option<i64>,
-    /// `log.remote.copy.lag.bytes`, if it is set.
-    pub copy_lag_bytes: Option<i64>,
+    /// `log.local.retention.ms`.
+    pub local_retention_ms: i64,
+    /// `log.local.retention.bytes`.
+    pub local_retention_bytes: i64,
+    /// `log.remote.copy.lag.ms`.
+    pub copy_lag_ms: i64,
+    /// `log.remote.copy.lag.bytes`.
+    pub copy_lag_bytes: i64,
 }
 
 /// The replication factor of an internal topic, as one node is configured.
@@ -286,6 +286,9 @@ pub(crate) struct ReplicationFactor {
     /// It is lower than `wanted` on a static voter whose quorum has fewer voters, because those may be all the brokers there are.
     pub(crate) min: i16,
 }
+
+/// The default of `max.decompressed.message.bytes`, which limits nothing.
+pub(crate) const ANY_RECORD: u32 = 2_147_483_639;
 
 const DAY_MS: i64 = 24 * 3_600_000;
 const WEEK_MS: i64 = 7 * DAY_MS;
@@ -359,11 +362,11 @@ impl Config {
             retention_check_interval_ms: 300_000,
             cleanup_policy: "delete".into(),
             compression_type: "producer".into(),
-            gzip_level: None,
-            lz4_level: None,
-            zstd_level: None,
+            gzip_level: -1,
+            lz4_level: 9,
+            zstd_level: 3,
             validates_compressed_batches: false,
-            max_decompressed_bytes: None,
+            max_decompressed_bytes: ANY_RECORD,
             max_decompressed_batch_bytes: 128 << 20,
             compaction: true,
             compaction_check_interval_ms: 15_000,
@@ -431,10 +434,10 @@ impl Config {
             remote_max_uploads: 10,
             has_turned_store_off: false,
             remote_delete_delay_ms: 0,
-            local_retention_ms: None,
-            local_retention_bytes: None,
-            copy_lag_ms: None,
-            copy_lag_bytes: None,
+            local_retention_ms: -2,
+            local_retention_bytes: -2,
+            copy_lag_ms: 0,
+            copy_lag_bytes: -1,
         }
     }
 }

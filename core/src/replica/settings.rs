@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::str::FromStr;
 
 use super::tiering::{TieringRules, is_compacted};
-use crate::config::{Config, FlushPolicy};
+use crate::config::{ANY_RECORD, Config, FlushPolicy};
 use crate::error::ErrorCode;
 use crate::image::{Image, Topic};
 use crate::log::{Roll, Rules};
@@ -16,9 +16,6 @@ use crate::time::Wall;
 
 /// Records that are named when their batch is refused, at most: a small packed batch may have very many.
 const NAMED: usize = 100;
-
-/// The default of `max.decompressed.message.bytes`, which limits nothing.
-const ANY_RECORD: u32 = 2_147_483_639;
 
 /// Settings of a topic.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -104,18 +101,17 @@ impl Settings {
         let retention_bytes = limit("retention.bytes", config.retention_bytes);
         let compression = text("compression.type").unwrap_or(&config.compression_type);
         let compression = Compression::named(compression);
-        let level = |name, configured| text(name).map_or(configured, |level| level.parse().ok());
+        let level = |name, configured| Some(or(text(name), configured));
         let compression_level = match compression {
             Some(Compression::Gzip) => level("compression.gzip.level", config.gzip_level),
             Some(Compression::Lz4) => level("compression.lz4.level", config.lz4_level),
             Some(Compression::Zstd) => level("compression.zstd.level", config.zstd_level),
             Some(Compression::None | Compression::Snappy) | None => None,
         };
-        let max_decompressed = config.max_decompressed_bytes.unwrap_or(ANY_RECORD);
         Self {
             max_decompressed_bytes: Some(or(
                 text("max.decompressed.message.bytes"),
-                max_decompressed,
+                config.max_decompressed_bytes,
             ))
             .filter(|&bytes| bytes < ANY_RECORD),
             segment_bytes: or(text("segment.bytes"), config.segment_bytes),

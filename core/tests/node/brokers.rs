@@ -25,17 +25,17 @@ use highwater_core::records::{Batch, check_stored};
 use highwater_core::wire::generated::alter_partition_request::{
     BrokerState, PartitionData, TopicData,
 };
+use highwater_core::wire::generated::broker_heartbeat_request::LeaderlessLog;
 use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
 use highwater_core::wire::generated::broker_registration_request::Listener;
-use highwater_core::wire::generated::broker_report::ReportedLog;
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
 use highwater_core::wire::generated::{
     AlterPartitionRequest, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerRegistrationRequest,
-    BrokerReport, CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
+    CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
 };
-use highwater_core::wire::{self, Message, Writer};
+use highwater_core::wire::{self};
 use highwater_core::{
     BrokerId, Config, ErrorCode, Event, FetchedPartition, Lack, LogEvent, LogId, Lost, MetaEvent,
     Offset, QuorumRole, Time, TimerId,
@@ -76,24 +76,16 @@ fn heartbeat_of(alone: &mut Alone, id: BrokerId, change: impl FnOnce(&mut Broker
 
 /// A broker reports its log of a partition without a leader: the last batch's epoch, and the end offset.
 fn report_log(alone: &mut Alone, id: BrokerId, (topic, number): (&str, i32), end: (i32, Offset)) {
-    let (topic, mut log) = (&alone.node.image().topics[topic], ReportedLog::default());
-    (log.topic_id, log.partition) = (topic.id, number);
-    log.leader_epoch = topic.partitions[number as usize].leader_epoch;
-    (log.last_epoch, log.end_offset) = end;
-    let (mut report, mut w) = (BrokerReport::default(), Writer::new());
-    report.logs.push(log);
-    w.i16(0);
-    report.encode(&mut w, 0).unwrap();
-    let mut bytes = Vec::from(w.into_parts().0);
-    bytes.resize(bytes.len().next_multiple_of(16), 0);
-    let packed = bytes
-        .as_chunks()
-        .0
-        .iter()
-        .copied()
-        .map(wire::Uuid)
-        .collect();
-    heartbeat_of(alone, id, |request| request.offline_log_dirs = packed);
+    let topic = &alone.node.image().topics[topic];
+    let log = LeaderlessLog {
+        topic_id: topic.id,
+        partition: number,
+        leader_epoch: topic.partitions[number as usize].leader_epoch,
+        last_epoch: end.0,
+        end_offset: end.1,
+        ..LeaderlessLog::default()
+    };
+    heartbeat_of(alone, id, |request| request.leaderless_logs = vec![log]);
 }
 
 /// Timers that are armed, but for those that have nothing to do with sessions.

@@ -83,7 +83,6 @@ fn the_first_command_raises_stored_metadata_to_the_floor() {
         old.register(OTHER);
         old.set_feature_level(level);
         let mut alone = old.restart_as(QuorumRole::Leaderless);
-        let stored = alone.history.len();
         alone.refuse = refusals;
         alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 1 })));
         alone.fire(highwater_core::TimerId::Heartbeat);
@@ -91,15 +90,14 @@ fn the_first_command_raises_stored_metadata_to_the_floor() {
             name: METADATA_VERSION.into(),
             level: MIN_METADATA_VERSION,
         });
-        let applied = alone.history[stored..]
-            .iter()
-            .find(|command| command.base == Some(old.node.image().index));
-        assert_eq!(applied.expect("a command").records[0], raise);
-        assert_eq!(alone.node.image().metadata_version(), MIN_METADATA_VERSION);
-        assert_eq!(
-            alone.node.partitions().count(),
-            1,
-            "the broker has registered"
+        let raised_at = (1..)
+            .zip(&alone.history)
+            .find(|(_, it)| it.records.first() == Some(&raise));
+        let image = alone.node.image();
+        assert_eq!(image.metadata_version(), MIN_METADATA_VERSION);
+        assert!(
+            image.broker_epoch(BrokerId(1)) > Some(raised_at.expect("a raise").0),
+            "the broker registers after the raise"
         );
     }
 }

@@ -41,11 +41,11 @@ fn a_request_is_answered_neither_never_nor_twice() {
         body: create("u", 1, 1),
     };
     watch.on_event(&Event::Request(id, request));
-    says(watch.check(&node), "is not answered");
+    says(watch.check(&node), "has no response");
     watch.on_effect(&Effect::Reply(id, Reply::Nothing));
     assert_eq!(watch.check(&node), Ok(()));
     watch.on_effect(&Effect::Reply(id, Reply::Nothing));
-    says(watch.check(&node), "nobody waits for that");
+    says(watch.check(&node), "is not waiting for one");
 }
 
 #[test]
@@ -62,10 +62,10 @@ fn a_high_watermark_neither_falls_nor_stands_still() {
 fn nobody_waits_for_ever() {
     let mut alone = Alone::new();
     alone.send(11, Body::Fetch(fetch("t", 0, 0, 1)));
-    says(has_gone_on(&alone.node, &alone.node), "waits on");
+    says(has_gone_on(&alone.node, &alone.node), "is still pending");
     alone.unread = true;
     alone.send(7, create("late", 1, 1));
-    says(has_gone_on(&alone.node, &alone.node), "out of use");
+    says(has_gone_on(&alone.node, &alone.node), "has no open log");
 }
 
 #[test]

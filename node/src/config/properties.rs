@@ -32,7 +32,7 @@ pub(crate) use listing::in_force;
 pub(crate) use logs::COORDINATORS_SEGMENT;
 use logs::MINUTE_MS;
 pub use sources::Properties;
-use values::{NATURAL, POSITIVE, boolean, number, optional};
+use values::{NATURAL, POSITIVE, boolean, number};
 
 type Pairs = BTreeMap<String, String>;
 
@@ -129,7 +129,7 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         1 << 20..=1 << 30,
         &mut config.max_decompressed_batch_bytes,
     )?;
-    optional(
+    number(
         pairs,
         "max.decompressed.message.bytes",
         POSITIVE,

@@ -8,6 +8,7 @@ use super::*;
 use crate::command::Command;
 use crate::ids::{MetaIndex, ProposalId};
 use crate::image::{Registration, Topic};
+use crate::wire::generated::broker_heartbeat_request::LeaderlessLog;
 
 const TOPIC: Uuid = Uuid([7; 16]);
 const ALL: [BrokerId; 3] = [BrokerId(1), BrokerId(2), BrokerId(3)];
@@ -97,6 +98,14 @@ fn after(before: &Image, records: Vec<Record>) -> String {
 
 fn elect_unclean(image: &Image, failed: &[BrokerId]) -> Result<Record, ErrorCode> {
     let mut controller = crate::controller::Controller::default();
+    // The logs that work are equal.
+    let log = LeaderlessLog {
+        topic_id: TOPIC,
+        ..LeaderlessLog::default()
+    };
+    for id in ALL.into_iter().filter(|id| !failed.contains(id)) {
+        controller.note_log_ends(id, core::slice::from_ref(&log));
+    }
     let failed = failed.iter().map(|id| (*id, [(TOPIC, 0)].into()));
     controller.offline.extend(failed);
     let planned = controller.plan_unclean(image, (TOPIC, 0), false);

@@ -82,9 +82,12 @@ impl Logged {
             topic_partitions: Some(Vec::from([owned])),
             ..Default::default()
         };
+        // Otherwise the group would wait for the end of a series of changes, and time stands still here.
+        let mut config = Config::new(BrokerId(1), "host", 1);
+        config.consumer_groups.has_fixed_heartbeat_interval = true;
         let heartbeat = Heartbeat {
             context: Context {
-                config: &Config::new(BrokerId(1), "host", 1),
+                config: &config,
                 image: &image(),
             },
             asked: &Asked {

@@ -47,10 +47,7 @@ pub struct TieringRules {
 impl TieringRules {
     pub(crate) fn of(configs: &Configs, image: &Image, config: &Config) -> Self {
         let number = |name, default| number(configs, image, config, name, default);
-        let local = |name, configured: Option<i64>, (total, default)| match number(
-            name,
-            configured.unwrap_or(AS_RETENTION),
-        ) {
+        let local = |name, configured, (total, default)| match number(name, configured) {
             AS_RETENTION => number(total, default),
             limit => limit,
         };
@@ -76,16 +73,8 @@ impl TieringRules {
             bytes: bytes.try_into().ok(),
         };
         let (lag_ms, lag_bytes) = (
-            lag(
-                "remote.copy.lag.ms",
-                config.copy_lag_ms.unwrap_or(0),
-                local_ms,
-            ),
-            lag(
-                "remote.copy.lag.bytes",
-                config.copy_lag_bytes.unwrap_or(-1),
-                local_bytes,
-            ),
+            lag("remote.copy.lag.ms", config.copy_lag_ms, local_ms),
+            lag("remote.copy.lag.bytes", config.copy_lag_bytes, local_bytes),
         );
         Self {
             local: limits(local_ms, local_bytes),
@@ -112,13 +101,7 @@ impl TieringRules {
             ),
         ] {
             let (local, total) = (
-                number(
-                    configs,
-                    image,
-                    config,
-                    local_name,
-                    configured.unwrap_or(AS_RETENTION),
-                ),
+                number(configs, image, config, local_name, configured),
                 number(configs, image, config, name, default),
             );
             if local == AS_RETENTION || local == total {

@@ -70,7 +70,7 @@ fn the_cluster_is_asked_about() {
         (
             "the level of what was written",
             "highwater.metadata.version",
-            1,
+            4,
             1,
             false,
         ),

@@ -10,7 +10,7 @@ use highwater_core::wire::generated::{
 
 use highwater_core::wire::generated::create_topics_request::CreatableReplicaAssignment;
 
-use highwater_core::wire::generated::broker_heartbeat_request::ElectableLog;
+use highwater_core::wire::generated::broker_heartbeat_request::CorruptLog;
 
 use super::*;
 
@@ -345,13 +345,12 @@ fn leadership_returns_once_the_preferred_replica_is_in_the_isr() {
 
 /// A broker's heartbeat says whether its replica is corrupt.
 fn report(alone: &mut Alone, id: i32, is_corrupt: bool) {
-    let corrupt = ElectableLog {
+    let corrupt = CorruptLog {
         topic_id: alone.node.image().topics["both"].id,
         partition: 0,
-        partition_epoch: -1,
     };
     heartbeat_of(alone, BrokerId(id), |request| {
-        request.electable_logs = Vec::from_iter(is_corrupt.then_some(corrupt))
+        request.corrupt_logs = Vec::from_iter(is_corrupt.then_some(corrupt))
     });
 }
 

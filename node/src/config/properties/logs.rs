@@ -4,7 +4,7 @@ use highwater_core::Config;
 use highwater_core::records::Compression;
 use highwater_core::replica::LOG_APPEND_TIME;
 
-use super::values::{NATURAL, POSITIVE, boolean, number, optional};
+use super::values::{NATURAL, POSITIVE, boolean, number};
 use super::{Pairs, error};
 use crate::config::settings::SettingsError;
 
@@ -120,7 +120,7 @@ pub(super) fn settings(
         ("compression.lz4.level", 1..=17, &mut to.lz4_level),
         ("compression.zstd.level", -131_072..=22, &mut to.zstd_level),
     ] {
-        optional(pairs, key, levels, into)?;
+        number(pairs, key, levels, into)?;
     }
     compaction(pairs, to)?;
     if let Some(policy) = pairs.get("log.cleanup.policy") {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use highwater_security::Keys;
 use highwater_security::tls::{Role, Tls};
 
-use super::values::{POSITIVE, boolean, number, optional};
+use super::values::{POSITIVE, boolean, number};
 use super::{Pairs, error};
 use crate::config::settings::{Settings, SettingsError};
 
@@ -91,7 +91,7 @@ pub(super) fn settings(
         ("log.remote.copy.lag.bytes", -1, &mut config.copy_lag_bytes),
         ("log.remote.copy.lag.ms", -1, &mut config.copy_lag_ms),
     ] {
-        optional(pairs, key, min..=i64::MAX, into)?;
+        number(pairs, key, min..=i64::MAX, into)?;
     }
     number(
         pairs,

@@ -465,7 +465,15 @@ fn a_cluster_that_cannot_meet_is_an_error() {
 /// Returns the settings that a file gives, as text, without the copy of the file that DescribeConfigs shows.
 fn effect(extra: &str) -> Option<String> {
     let (mut settings, _) = settings(&format!("log.dir=/data\n{extra}")).ok()?;
-    settings.config.settings.clear();
+    // These say where a value comes from, and not what it is.
+    let config = &mut settings.config;
+    config.settings.clear();
+    (
+        config.sets_partitions,
+        config.sets_replication_factor,
+        config.inherits_min_isr,
+    ) = (false, false, false);
+    (config.sets_offsets_factor, config.sets_transactions_factor) = (false, false);
     Some(format!("{settings:?}"))
 }
 

@@ -42,19 +42,6 @@ pub(super) fn number<T: TryFrom<i64>>(
     Ok(())
 }
 
-/// Reads a number that has no default of its own.
-pub(super) fn optional<T: TryFrom<i64> + Default>(
-    pairs: &Pairs,
-    key: &str,
-    range: RangeInclusive<i64>,
-    into: &mut Option<T>,
-) -> Result<(), SettingsError> {
-    match pairs.contains_key(key) {
-        true => number(pairs, key, range, into.insert(T::default())),
-        false => Ok(()),
-    }
-}
-
 fn wanted(range: &RangeInclusive<i64>) -> String {
     let (least, most) = (*range.start(), *range.end());
     match (least, most) {
