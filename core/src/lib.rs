@@ -105,8 +105,8 @@ pub mod api {
 pub mod metadata {
     pub use crate::command::{
         Command, FEATURES, Feature, INDEX_FILES_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
-        METADATA_VERSION, MIN_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION,
-        TRANSACTION_VERSION,
+        METADATA_VERSION, MIN_METADATA_VERSION, OLDEST_PEER_METADATA_VERSION, Record,
+        TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
     };
     pub use crate::image::{
         Delta, Endpoint, Image, PartitionImage, Reassignment, Registration, RemoteLog,

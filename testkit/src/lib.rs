@@ -22,6 +22,9 @@ pub mod timeline;
 mod traffic;
 mod usage;
 
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+
 pub use application::{Application, Counts, Forward, Target, Ticket};
 pub use episode::{Episode, Operation, Timing};
 pub use lint::Warning;
@@ -51,10 +54,7 @@ pub fn printable(text: &str) -> String {
     escaped
 }
 
-/// Mixes the bits of a number (SplitMix64). It is written out so that an update of a dependency cannot change what a seed does.
+/// Mixes the bits of a number.
 fn mix(value: u64) -> u64 {
-    let mut bits = value.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    bits ^ (bits >> 31)
+    SplitMix64::seed_from_u64(value).next_u64()
 }

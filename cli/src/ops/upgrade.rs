@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use highwater_client::health::ids;
 use highwater_client::{Client, Whom};
-use highwater_core::metadata::METADATA_VERSION;
+use highwater_core::metadata::{
+    METADATA_VERSION, MIN_METADATA_VERSION, OLDEST_PEER_METADATA_VERSION,
+};
 use highwater_io_real::clock;
 
 use super::brokers::{Brokers, Feature, api_versions_request, version};
@@ -39,17 +41,18 @@ impl Upgrade {
 
     /// Describes an upgrade that may be unfinished, with the next step.
     pub(crate) fn notice(&self) -> Option<String> {
-        let next_step = "Once all nodes run the new release, run `highwater cluster upgrade`";
         Some(match self {
             Self::Finished => return None,
-            Self::Rolling => {
+            Self::Rolling => "the upgrade is unfinished: the brokers run different releases. Restart the other nodes with the new release".to_owned(),
+            Self::LevelNotRaised { level, supported } => {
+                let when = match *level < MIN_METADATA_VERSION {
+                    true => "Before you restart any node with a release after 0.5.0",
+                    false => "Once all nodes run the new release",
+                };
                 format!(
-                    "the upgrade is unfinished: the brokers run different releases. {next_step}"
+                    "the upgrade is unfinished: {METADATA_VERSION} is {level}, and the brokers support {supported}. {when}, run `highwater cluster upgrade`"
                 )
             }
-            Self::LevelNotRaised { level, supported } => format!(
-                "the upgrade is unfinished: {METADATA_VERSION} is {level}, and the brokers support {supported}. {next_step}"
-            ),
             Self::Unknown(nodes) => format!(
                 "the release of these nodes is not known: {}. Only live brokers report it, to a user with DescribeConfigs on the cluster",
                 Vec::from_iter(nodes.iter().map(i32::to_string)).join(", ")
@@ -89,15 +92,25 @@ pub(crate) async fn check(
 
 /// Warns if these brokers show that an upgrade is unfinished. It never fails, so it cannot change the result of a health check.
 pub(crate) async fn warn_if_unfinished(client: &mut Client, brokers: &[i32]) {
-    let releases = releases(client, brokers).await;
-    // A broker may not have applied the latest raise yet.
-    let Some(level) = releases.iter().filter_map(|it| it.level).max() else {
-        return;
-    };
-    // With no nodes to account for, the result is never `Unknown`.
-    if let Some(notice) = compare(level, &releases, BTreeSet::new()).notice() {
-        warn(&notice);
+    if let Some(warning) = warning(&releases(client, brokers).await) {
+        warn(&warning);
     }
+}
+
+fn warning(releases: &[Release]) -> Option<String> {
+    if let Some(old) = releases
+        .iter()
+        .find(|it| it.max_level < OLDEST_PEER_METADATA_VERSION)
+    {
+        return Some(format!(
+            "broker {} runs a release before 0.5.0, from which there is no rolling upgrade to this one; see docs/upgrading.md#older-releases",
+            old.broker
+        ));
+    }
+    // A broker may not have applied the latest raise yet.
+    let level = releases.iter().filter_map(|it| it.level).max()?;
+    // With no nodes to account for, the result is never `Unknown`.
+    compare(level, releases, BTreeSet::new()).notice()
 }
 
 /// Returns the releases of the Highwater brokers that respond.
@@ -163,6 +176,27 @@ mod tests {
                 version: version.map(str::to_owned),
             });
         compare(level, &Vec::from_iter(releases), (1..=nodes).collect())
+    }
+
+    #[test]
+    fn the_warning_names_the_step_that_comes_first() {
+        let warning = |max_level, level| {
+            warning(&[Release {
+                broker: 1,
+                max_level,
+                level: Some(level),
+                version: None,
+            }])
+        };
+        assert_eq!(warning(5, 5), None);
+        for (max_level, level, step) in [
+            (5, 4, "Once all nodes run the new release, run"),
+            (5, 3, "Before you restart any node"),
+            (4, 4, "no rolling upgrade"),
+        ] {
+            let warning = warning(max_level, level).unwrap();
+            assert!(warning.contains(step), "{warning}");
+        }
     }
 
     #[test]

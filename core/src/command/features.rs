@@ -29,6 +29,9 @@ pub const MIN_METADATA_VERSION: i16 = 4;
 /// The level of [`METADATA_VERSION`] from which sealed segments get index files, and checkpoints omit their entries.
 pub const INDEX_FILES_METADATA_VERSION: i16 = 5;
 
+/// The highest level of [`METADATA_VERSION`] that 0.5.0 supports, the oldest release from which a rolling upgrade starts.
+pub const OLDEST_PEER_METADATA_VERSION: i16 = 5;
+
 /// The highest level of [`METADATA_VERSION`] that this release supports.
 pub const LATEST_METADATA_VERSION: i16 = 5;
 

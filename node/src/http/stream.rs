@@ -49,7 +49,7 @@ impl<'a> Stream<'a> {
         }
     }
 
-    /// Percent-encodes the characters that hyper rejects or drops in a target. Clients of release 0.2 could send them as they are.
+    /// Percent-encodes the characters that hyper rejects or drops in a target. A name that ends at a `#` could be another group's.
     fn push(&mut self, mut bytes: &[u8]) {
         while self.spaces < 2
             && let Some(&byte) = bytes.split_off_first()

@@ -3,16 +3,15 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use highwater_core::metadata::{METADATA_VERSION, MIN_METADATA_VERSION};
+use highwater_core::metadata::{
+    METADATA_VERSION, MIN_METADATA_VERSION, OLDEST_PEER_METADATA_VERSION,
+};
 use highwater_core::wire::generated::ApiVersionsResponse;
 
 use super::journal::{FOLDER, read_intact};
 use crate::config::settings::Settings;
 use crate::peers::Addresses;
 use crate::storage::data_format;
-
-/// The highest feature level of 0.5.0, the oldest release that may run beside this one. A cluster at that level has no older node.
-const OLDEST_PEER_LEVEL: i16 = 5;
 
 const STEP: &str = "stop all nodes, and then start this release on each. For a rolling upgrade, first take every node to 0.5.0 and run \
                     `highwater cluster upgrade`; see docs/upgrading.md#older-releases";
@@ -29,7 +28,8 @@ pub(crate) async fn check(settings: &Settings, peers: &Addresses) -> io::Result<
     // An unreadable log is reported when it is opened.
     let (saved, _) = (read_intact(&settings.data.join(FOLDER)).await).unwrap_or_default();
     let stored_level = saved.latest_image().metadata_version();
-    if stored_level >= OLDEST_PEER_LEVEL {
+    // No older node can run in such a cluster.
+    if stored_level >= OLDEST_PEER_METADATA_VERSION {
         return Ok(());
     }
     let members = saved.members();
@@ -75,7 +75,7 @@ fn obstacle(stored_level: i16, responses: &[(String, ApiVersionsResponse)]) -> O
     }
     let mut all = responses.iter();
     if let Some((address, _)) =
-        all.find(|(_, response)| *supported(response).end() < OLDEST_PEER_LEVEL)
+        all.find(|(_, response)| *supported(response).end() < OLDEST_PEER_METADATA_VERSION)
     {
         return Some(format!("the node at {address} runs a release before 0.5.0"));
     }

@@ -479,8 +479,7 @@ fn effect(extra: &str) -> Option<String> {
 
 #[test]
 fn every_supported_key_is_read() {
-    // A key is read if some value changes the settings, or is rejected. The core reads a few keys from the copy, and
-    // their tests are there.
+    // A key is read if some value changes the settings, or is rejected.
     let values = [
         "7",
         "true",
