@@ -67,14 +67,16 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
         command.overrides,
     )
     .map_err(failure)?;
-    let mut options = Recovery::default();
-    options.kind = match command.join {
-        Some(id) => RecoveryKind::Join(id),
-        None if command.new_cluster => RecoveryKind::NewCluster,
-        None => RecoveryKind::LostQuorum,
+    let options = Recovery {
+        kind: match command.join {
+            Some(id) => RecoveryKind::Join(id),
+            None if command.new_cluster => RecoveryKind::NewCluster,
+            None => RecoveryKind::LostQuorum,
+        },
+        from: command.from,
+        is_dry_run: command.dry_run,
+        skips_unknown_objects: command.skip_unknown_objects,
     };
-    (options.from, options.is_dry_run) = (command.from, command.dry_run);
-    options.skips_unknown_objects = command.skip_unknown_objects;
     let started = SystemTime::now();
     let found = highwater_io_real::process::run(highwater::recover(&settings, &options));
     // A failed recovery may have created files too.

@@ -222,7 +222,7 @@ pub enum SegmentOp {
     Checkpoint(Bytes),
     /// Replaces the log's checkpoint, as `Checkpoint` does, and then removes the files of these segments: nobody is sent to them
     /// any more, a read that has opened one of them continues, and any other finds nothing. Completed by
-    /// [`Node::on_trim_ended`](crate::Node::on_trim_ended) or `Event::TrimEnded`.
+    /// `Event::TrimEnded`.
     Trim {
         /// The new checkpoint, in which they do not occur.
         checkpoint: Bytes,

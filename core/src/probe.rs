@@ -1,6 +1,6 @@
 //! Names for rare branches. The simulator counts them, and injects faults just after them.
 //!
-//! Probes are compiled only into builds that have [mutants](crate::mutant).
+//! Probes are compiled only into builds that have [mutants](mod@crate::mutant).
 
 macro_rules! probes {
     ($($(#[$doc:meta])* $name:ident,)+) => {

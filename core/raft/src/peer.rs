@@ -156,7 +156,7 @@ impl RaftPeer {
         self.settle(out);
     }
 
-    /// When [`RaftPeer::expire`] is to be called next.
+    /// Returns when the next [`Event::TimersDue`] is due.
     pub fn deadline(&self) -> Option<Time> {
         let running = self.running.as_ref()?;
         let now = running.executor.now();

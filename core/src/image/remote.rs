@@ -378,18 +378,10 @@ impl Image {
         self.has_tiered_topics() || !self.remote.dropped.is_empty()
     }
 
-    /// Lists objects that a partition's directory has beyond the end of its remote log, because this metadata is older than they are.
-    /// Each comes with its base offset. Returns how many of them were added.
-    pub fn adopt_objects(
-        &mut self,
-        topic_id: Uuid,
-        number: i32,
-        objects: Vec<(Offset, RemoteSegment)>,
-    ) -> usize {
-        self.adopt_across_gaps(topic_id, number, objects).0
-    }
-
-    /// As [`Self::adopt_objects`], and also returns the offsets between them that no object has. Each such gap counts as a lost object,
+    /// Adds the objects that a partition's directory has beyond the end of its remote log, because this metadata is older than they are.
+    /// Each comes with its base offset.
+    ///
+    /// Returns how many were added, and the offsets between them that no object has. Each such gap counts as a lost object,
     /// and expires with the segment before it.
     pub fn adopt_across_gaps(
         &mut self,

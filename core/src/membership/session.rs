@@ -4,7 +4,7 @@
 //!
 //! A heartbeat that was answered vouches for all leaderships, from when it was sent: the session at the controller ends
 //! no earlier, and who was deposed before that has heard of it by now, for the answer says how far the metadata went. Where
-//! the controller is away, followers vouch for their leaders: see [`crate::replica::Leader::judge_doubt`].
+//! the controller is away, followers vouch for their leaders: see [`crate::replica::Leader::check_lease`].
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -73,17 +73,6 @@ pub(super) fn min_insync_replicas(
 }
 
 impl Settings {
-    /// Returns the settings of a topic with one replica and no configs of its own, as a base for struct literals.
-    pub fn new(config: &Config) -> Self {
-        let topic = Topic {
-            id: Default::default(),
-            next_producer_id: 0,
-            partitions: Vec::new(),
-            configs: Default::default(),
-        };
-        Self::of(&topic, &Image::default(), config)
-    }
-
     /// What holds for `topic` on the broker with this configuration.
     pub(crate) fn of(topic: &Topic, image: &Image, config: &Config) -> Self {
         let text = |name: &str| image.dynamic(config.broker, &topic.configs, name);

@@ -41,13 +41,8 @@ impl Leader {
         self.lease.fetched = Some(Box::default());
     }
 
-    /// Expires the lease, unless the whole maximal ISR has fetched since [`Self::begin_doubt`]. Returns true if that changes
-    /// [`Self::answers`].
-    pub fn judge_doubt(&mut self, me: BrokerId) -> bool {
-        self.check_lease(me, &[])
-    }
-
-    /// As [`Self::judge_doubt`], for a partition whose `eligible` leader replicas can be elected too.
+    /// Expires the lease, unless the whole maximal ISR has fetched since [`Self::begin_doubt`]. The `eligible` leader replicas can be
+    /// elected too. Returns true if that changes [`Self::answers`].
     fn check_lease(&mut self, me: BrokerId, eligible: &[BrokerId]) -> bool {
         let fetched = self.lease.fetched.as_ref();
         let mut electable = self.in_sync.all().chain(eligible.iter().copied());
