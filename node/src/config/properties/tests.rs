@@ -468,6 +468,7 @@ fn effect(extra: &str) -> Option<String> {
     // These say where a value comes from, and not what it is.
     let config = &mut settings.config;
     config.settings.clear();
+    config.has_turned_store_off = false;
     (
         config.sets_partitions,
         config.sets_replication_factor,
