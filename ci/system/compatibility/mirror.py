@@ -49,7 +49,7 @@ def facts(cli: Cli) -> Iterator[str]:
     nodes = [Node(cli.binary, cli.directory / name, settings=node.SETTINGS) for name in ("source", "mirror")]
     with running(nodes[0]) as source, running(nodes[1]) as mirror:
         for command in SETUP:
-            source.run(command, output.STDIN)
+            source.run(command, output.stdin_of(command))
         yield from linked_facts(mirror, source, "mirror check")
         port = steady_port()
         with copying(mirror, source, "--metrics", f"{HOST}:{port}"):

@@ -15,7 +15,7 @@ from support.secured_node import succeed
 from system.compatibility.snapshot import json_facts
 from tools.fixtures import groups, jobs
 
-# The standard input of every command: five records, the last of which is not UTF-8. The first line also serves as a password.
+# Five records, the last of which is not UTF-8.
 STDIN = b"a=1\nb=2\nc=3\nd=4\n\xff=\xff\n"
 SETUP = [
     "topics create orders -c retention.ms=-1",
@@ -87,9 +87,14 @@ OFFLINE_SCRIPT = [
 ]
 
 
+def stdin_of(command: str) -> bytes:
+    """A password is text, so it must be UTF-8."""
+    return b"secret\n" if command.startswith("users set") else STDIN
+
+
 def facts(cli: Cli, commands: list[str]) -> Iterator[str]:
     for command in commands:
-        for document in cli.json(command, STDIN):
+        for document in cli.json(command, stdin_of(command)):
             yield from json_facts(command, document)
 
 
