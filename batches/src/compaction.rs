@@ -146,6 +146,15 @@ pub struct Stayed {
     writers: BTreeSet<i64>,
     /// A batch was not read. Consumers may be able to, and any deletion behind it may be of a key in it.
     unread: bool,
+    /// Such a batch is below the offset that the compaction reaches.
+    has_undecoded: bool,
+}
+
+impl Stayed {
+    /// Returns true if a batch could not be decoded, so that a key may still occur twice.
+    pub fn has_undecoded(&self) -> bool {
+        self.has_undecoded
+    }
 }
 
 /// Makes one segment of several.
@@ -217,6 +226,7 @@ impl<'a> Rewrite<'a> {
         // What is not read stays as it is.
         let kept = sifted.unwrap_or_else(|| {
             self.stayed.unread = true;
+            self.stayed.has_undecoded |= !unknown;
             mutant!(DeletedBehindUnread => self.stayed.unread = false);
             self.put(batch);
             header.count

@@ -16,7 +16,9 @@ def lines_of(*command: str | pathlib.Path) -> list[str]:
 
 def seeds() -> list[Step]:
     # Coverage is judged over one run, so no run can be divided. The second tier has the first 14 full seeds.
-    return [("sim", "--short", "--seeds", "1900"), ("sim", "--first", "15", "--seeds", "16"), ("sim", "--fresh", "--minutes", "60")]
+    return [("sim", "--short", "--seeds", "1900"), ("sim", "--first", "15", "--seeds", "16"),
+            ("sim", "--workload", "catch-up", "--seeds", "100"),
+            ("sim", "--fresh", "--minutes", "60")]
 
 
 def models() -> list[Step]:

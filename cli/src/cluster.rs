@@ -82,8 +82,9 @@ enum Command {
     },
     /// Finish an upgrade by raising highwater.metadata.version. This cannot be undone.
     ///
+    /// Level 6 serves acks=1 as acks=all, and adds replicas to the topics that have fewer than three. The command first lists both effects.
     /// A node can go back to 0.5.0 until the level is raised beyond 5, the highest that 0.5.0 supports. See docs/upgrading.md.
-    Upgrade,
+    Upgrade(upgrade::Options),
 }
 
 pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
@@ -106,7 +107,7 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
         Some(Command::Unregister { id }) => unregister(client, out, id).await,
         Some(Command::AddVoter { id }) => quorum::add_voter(client, out, id).await,
         Some(Command::RemoveVoter { id }) => quorum::remove_voter(client, out, id).await,
-        Some(Command::Upgrade) => upgrade::run(client, out).await,
+        Some(Command::Upgrade(options)) => upgrade::run(client, out, &options).await,
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::ops::configs::{
     self, APPEND, DELETE, Kind, Pair, SET, SUBTRACT, Setting, effects, read,
 };
-use crate::out::{Failure, Out};
+use crate::out::{Failure, Out, warn};
 use crate::reach::Reach;
 
 /// What is shown of a setting.
@@ -117,6 +117,13 @@ async fn apply(
 }
 
 async fn show(client: &mut Client, out: &mut Out, of: &Of, all: bool) -> Result<(), Failure> {
+    if let Some(settings) = configs::read_if_down(client, of.kind, &of.name).await? {
+        warn(&format!(
+            "broker {} is down, so only the configs that were set for it at run time are shown",
+            of.name
+        ));
+        return out.rows(&COLUMNS, &Vec::from_iter(settings.iter().map(row)));
+    }
     let settings = read(client, of.kind, &of.name, all).await?;
     if settings.is_empty() && !out.is_json() {
         return out.line("all configs have their default values; use --all to show them");
@@ -158,9 +165,11 @@ async fn unset(
     force: bool,
 ) -> Result<(), Failure> {
     // Read first, because a broker can apply the change later. A failure only leaves out the new values.
-    let before = read(client, of.kind, &of.name, true)
-        .await
-        .unwrap_or_default();
+    let before = match configs::read_if_down(client, of.kind, &of.name).await {
+        Ok(None) => (read(client, of.kind, &of.name, true).await).unwrap_or_default(),
+        // The value that takes over may be in the broker's file.
+        Ok(Some(_)) | Err(_) => Vec::new(),
+    };
     let changes = names.iter().map(|name| (name.clone(), DELETE, None));
     alter(client, of, changes.collect(), force).await?;
     done(out, of, "unset", names)?;

@@ -18,5 +18,6 @@ pub(crate) mod quorum;
 pub(crate) mod redrive;
 pub(crate) mod reset;
 pub(crate) mod share;
+pub(crate) mod stalls;
 pub(crate) mod topics;
 pub(crate) mod upgrade;

@@ -18,6 +18,7 @@ use crate::fetch::{ANSWER_BYTES, Fetched, PARTITION_BYTES, records};
 use crate::io::clock;
 use crate::link::{Link, request_error};
 
+const UNKNOWN_SERVER_ERROR: i16 = -1;
 const LEADER_NOT_AVAILABLE: i16 = 5;
 const UNKNOWN_TOPIC_ID: i16 = 100;
 const INCONSISTENT_TOPIC_ID: i16 = 103;
@@ -269,7 +270,11 @@ impl Fetcher {
                             UNKNOWN_TOPIC_ID | INCONSISTENT_TOPIC_ID => UNKNOWN_TOPIC,
                             code => code,
                         };
-                        let error = Error::refused(name(), code, None);
+                        let why = (code == UNKNOWN_SERVER_ERROR).then(|| {
+                            let offset = requested[&partition];
+                            format!("the broker cannot read offset {offset}, which may be in a lost object of tiered storage")
+                        });
+                        let error = Error::refused(name(), code, why.as_deref());
                         self.retry(client, [partition], error)?;
                     }
                     continue;

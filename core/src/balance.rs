@@ -11,6 +11,7 @@
 //! A replica moves only if one of these goals requires it. Of the replicas that could move, the one whose size best evens out the two
 //! brokers' bytes is chosen.
 
+mod additions;
 mod leaders;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -18,6 +19,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::num::NonZeroUsize;
 use core::ops::Range;
+
+pub use additions::{Additions, DiskSpace};
 
 /// What a plan may do with a broker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

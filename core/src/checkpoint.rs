@@ -7,8 +7,8 @@ use bytes::Bytes;
 
 use crate::ids::{Offset, SegmentId};
 use crate::log::{
-    Aborted, Epochs, IndexEntry, Log, Marked, Outcomes, Producers, Segment, Segments, Sequenced,
-    Transactions,
+    Aborted, Arrival, CompactionHistory, Epochs, IndexEntry, Log, Marked, Outcomes, Producers,
+    Segment, Segments, Sequenced, Transactions,
 };
 use crate::mutant;
 use crate::read_plan::IndexPiece;
@@ -38,6 +38,11 @@ pub(crate) struct Checkpoint {
     pub(crate) segments: Vec<Segment>,
     /// [`Log::compacted`].
     pub(crate) compacted: Offset,
+    /// [`Log::compaction_history`].
+    pub(crate) history: CompactionHistory,
+    /// `transactions` omits those that were committed below this offset ([`Transactions::at`]). It is 0 unless the log is a partial copy of a
+    /// compacted log, because no other log is truncated between its recovery point and its safe offset.
+    safe: Offset,
 }
 
 impl Checkpoint {
@@ -46,6 +51,9 @@ impl Checkpoint {
     /// reaches below it.
     pub(crate) fn encode(log: &Log, safe: Offset) -> Bytes {
         let (recovery_point, segments) = log.segments.for_checkpoint(safe);
+        let history = log.compaction_history();
+        let may_lose_marker =
+            history.source_compacted > recovery_point && log.transactions.are_any();
         let mut this = Self {
             start: log.start(),
             recovery_point,
@@ -54,6 +62,8 @@ impl Checkpoint {
             transactions: log.transactions.at(recovery_point),
             segments,
             compacted: log.compacted(),
+            history,
+            safe: if may_lose_marker { safe } else { 0 },
         };
         this.forget_above_recovery_point();
         this.to_bytes()
@@ -69,6 +79,8 @@ impl Checkpoint {
             transactions: Transactions::default(),
             segments: Vec::new(),
             compacted: start,
+            history: CompactionHistory::default(),
+            safe: 0,
         }
     }
 
@@ -87,12 +99,17 @@ impl Checkpoint {
         self
     }
 
+    /// Returns true if the checkpoint relies on records at or above `cut`.
+    pub(crate) fn spans(&self, cut: Offset) -> bool {
+        self.recovery_point.max(self.safe) > cut
+    }
+
     /// Lowers the recovery point to the last batch boundary that the sparse index knows at or below `cut`. If there have been
     /// transactions, all is to be read again: which were open there is not known any more.
     pub(crate) fn cut(mut self, cut: Offset) -> Self {
         // Recovery refuses a log that ends below its start.
         self.start = self.start.min(cut);
-        if self.recovery_point > cut && !self.segments.is_empty() {
+        if self.spans(cut) && !self.segments.is_empty() {
             if self.transactions.are_any() {
                 return self.anew();
             }
@@ -109,6 +126,7 @@ impl Checkpoint {
         Self {
             start: self.start,
             segments: first.iter().cloned().collect(),
+            history: self.history,
             ..Self::nothing(first.map_or(self.start, |first| first.base))
         }
     }
@@ -155,6 +173,11 @@ impl Checkpoint {
                 .collect(),
             segments: self.segments.iter().map(segment_out).collect(),
             compacted_to: self.compacted,
+            // Records above the recovery point can be replaced without a new checkpoint, also by a release that ignores this field.
+            copied_end: self.history.below(self.recovery_point).copied_end,
+            copied_compacted_to: self.history.source_compacted,
+            undecoded: self.history.has_undecoded,
+            safe_offset: self.safe,
             forgetful,
             transactional: self.transactions.are_any(),
             open: self.transactions.open().map(open_out).collect(),
@@ -215,7 +238,14 @@ impl Checkpoint {
             transactions: Transactions::restore(record.transactional, open, aborted, indexed)
                 .with_outcomes(Outcomes::from_rows(&record.outcomes)),
             segments: segments_in(&record.segments),
-            compacted: record.compacted_to.max(record.start_offset),
+            // A truncation lowers only the recovery point, and the records above it may since have come from another leader.
+            compacted: (record.compacted_to.min(record.recovery_point)).max(record.start_offset),
+            history: CompactionHistory {
+                copied_end: record.copied_end,
+                source_compacted: record.copied_compacted_to,
+                has_undecoded: record.undecoded,
+            },
+            safe: record.safe_offset,
         })
     }
 }
@@ -306,6 +336,7 @@ fn segment_out(segment: &Segment) -> CheckpointSegment {
         end_offset: segment.end,
         size: segment.size as i64,
         max_timestamp: segment.max_timestamp,
+        arrival_ms: segment.arrival.0,
         index: segment
             .index()
             .filter(|entry| !segment.has_index_file() || entry.position > 0)
@@ -343,6 +374,7 @@ fn segment_in(row: &CheckpointSegment, is_sealed: bool) -> Segment {
         Some(row.only_holes_from).filter(|from| *from >= 0),
         index.collect(),
     );
+    segment.arrival = Arrival(row.arrival_ms);
     if is_sealed && row.size > 0 && row.index.first().is_none_or(|first| first.position > 0) {
         segment.on_index_file_written();
         for entry in &row.index {

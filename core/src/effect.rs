@@ -52,9 +52,9 @@ pub enum Effect {
     /// `Opened` or `Failed`, and wait while disk space or file descriptors are exhausted;
     /// `Compact` by `Compacted`; `Index` by `Indexed`; the others by nothing. A crash may leave it undone, never half done.
     Segment(LogId, SegmentOp),
-    /// Reads back log bytes. No order is kept. Answered by `Event::Read` with whole batches, or by `Failed`. The core looks inside
+    /// Reads back log bytes. No order is kept. Answered by `Event::Read` with whole batches. The core looks inside
     /// them: those that are compressed are unpacked first, if they can be, and the last may be missing then. Of a segment whose file has
-    /// gone meanwhile there is nothing.
+    /// gone meanwhile there is nothing. After an I/O error, `Failed` precedes an empty `Event::Read`, which frees the read's slot.
     Read(ReadId, ReadPlan),
     /// A topic's requirements on the records in a batch, which the core does not decompress. From now on the driver checks them before it
     /// passes in a produce. Answered by nothing; a crash loses it.
@@ -75,6 +75,8 @@ pub enum Effect {
     /// Another broker should be the active controller, if this one is: it stops, or can store nothing. Answered by the role that
     /// it has then, if it works.
     Yield,
+    /// Reads the disk's free space. Answered by `Event::DiskMeasured`, unless that fails.
+    MeasureDisk,
     /// Adds or removes a voter. Answered by `VotersChanged`; a crash loses the answer.
     ChangeVoters(ProposalId, crate::quorum::VoterChange),
     /// Closes a client's connection, once what was answered on it before is sent: nothing else tells a producer with

@@ -65,6 +65,8 @@ pub enum Event {
     Found(Sign),
     /// The data directory durably has a [bookmark](crate::metadata::Image::bookmark) of this index, and never loses it for an earlier one.
     Bookmarked(MetaIndex),
+    /// The result of [`Effect::MeasureDisk`](crate::effect::Effect::MeasureDisk).
+    DiskMeasured(crate::balance::DiskSpace),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
     /// uses the stored users and ACLs from then on. A broker waits for its registration instead.
     CaughtUp,
@@ -120,6 +122,8 @@ pub enum LogEvent {
     },
     /// An fsync has completed, and the round of fsyncs that it belongs to goes on: the disk is slow, but does not hang.
     FsyncProgress,
+    /// A response is being sent with this many bytes of a plan that [`is_throttled`](crate::log::ReadPlan::is_throttled).
+    ThrottledBytesSent(u64),
     /// Segments were rewritten without the records that later ones have superseded: their files may go.
     Rewritten {
         /// Generation of the log that was to be compacted.
@@ -131,6 +135,8 @@ pub enum LogEvent {
         /// Aborted transactions that end there and stood in indexes ([`crate::log::Compaction::indexed`]), in the order of their markers.
         aborted: Vec<Aborted>,
     },
+    /// A compaction could not decode a batch, and has kept it unchanged. Reported before [`Self::Compacted`].
+    Undecoded,
     /// A compaction has ended, for good or ill.
     Compacted {
         /// Generation of the log that was to be compacted.

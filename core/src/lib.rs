@@ -106,11 +106,11 @@ pub mod metadata {
     pub use crate::command::{
         Command, FEATURES, Feature, INDEX_FILES_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
         METADATA_VERSION, MIN_METADATA_VERSION, OLDEST_PEER_METADATA_VERSION, Record,
-        TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
+        SAFE_DEFAULTS_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
     };
     pub use crate::image::{
-        Delta, Endpoint, Image, PartitionImage, Reassignment, Registration, RemoteLog,
-        ResourceType, STORE_ID, Topic, addresses, broker_synonym, dynamic_configs,
+        DEFAULT_REPLICAS, Delta, Endpoint, Image, PartitionImage, Reassignment, Registration,
+        RemoteLog, ResourceType, STORE_ID, Topic, addresses, broker_synonym, dynamic_configs,
         is_valid_topic_config,
     };
     pub use crate::remote::segment::{RemoteSegment, UploadId};

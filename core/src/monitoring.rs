@@ -4,6 +4,7 @@
 use alloc::vec::Vec;
 use core::ops::Bound;
 
+use crate::config::Config;
 use crate::coordinator::Coordinators;
 use crate::ids::{BrokerId, LogId, Offset};
 use crate::image::Image;
@@ -11,6 +12,7 @@ use crate::mirror::NOTES_GROUP;
 use crate::protocol::{Body, Request};
 use crate::read_plan::ReadPlan;
 use crate::replica::{Partition, ReplicaTable, Role, State};
+use crate::time::Wall;
 use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use crate::wire::generated::{FetchRequest, ShareProgress};
 use crate::wire::{Str, Uuid};
@@ -214,8 +216,9 @@ fn condition(partition: &Partition) -> Condition {
 }
 
 /// Where the groups are that this broker coordinates, at most `most` partitions of them, after the one that `after` tells of.
+/// It leaves out unused offsets, so that an abandoned group raises no alert.
 pub(crate) fn offsets(
-    image: &Image,
+    (image, config, now): (&Image, &Config, Wall),
     replicas: &ReplicaTable,
     coordinators: &Coordinators,
     after: Option<&OffsetSeen>,
@@ -233,7 +236,10 @@ pub(crate) fn offsets(
             let after = after.map(|after| (after.topic.clone(), after.number));
             let after = after.map_or(Bound::Unbounded, Bound::Excluded);
             let offsets = offsets.range((after, Bound::Unbounded));
-            for ((topic, number), committed) in offsets.filter(|(_, it)| it.is_visible(image)) {
+            let is_unused = coordinator.state.unused_by(group, config, now);
+            let shown =
+                offsets.filter(|((topic, _), it)| it.is_visible(image) && !is_unused(topic, it));
+            for ((topic, number), committed) in shown {
                 if all.len() == most {
                     return all;
                 }

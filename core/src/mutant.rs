@@ -274,6 +274,12 @@ mutants! {
     FollowerSleepsOn = 111,
     /// A follower does not say when its sync has ended, but with its next fetch.
     SyncUntold = 112,
+    /// A follower fetches however much it has not fsynced.
+    FetchOutrunsDisk = 2200,
+    /// A leader never holds its high watermark back, so a slower follower joins the ISR only while writes pause.
+    JoinNeedsPause = 2201,
+    /// A leader holds its high watermark back for a follower that cannot keep up.
+    HoldWithoutTrial = 2202,
     /// Heartbeats of members do not prolong their sessions.
     HeartbeatIsNoSign = 114,
     /// A member is told what is its own in a generation that is not its own.
@@ -828,7 +834,7 @@ mutants! {
     FollowerSkipsLocalRange = 2002,
     /// A leader checks only where a follower's last epoch ends, and not where it starts.
     EpochStartUnchecked = 2003,
-    /// A broker serves batches that were on disk before it opened their log, without verifying them.
+    /// A broker serves batches from its disk without verifying them.
     RecoveredBatchesUnverified = 2004,
     /// A voter that lost its journal recovers from the configured voters although the voters have changed.
     StaticRecoveryAfterChange = 2005,

@@ -40,8 +40,14 @@ probes! {
     FollowerBehindLogStart,
     /// A follower needs records that the leader has only in the object store.
     FollowerBehindLocalStart,
-    /// A follower starts its copy of a compacted log again, with a new leader.
+    /// A follower truncates its copy of a compacted log, after a restart or with a new leader.
     CompactedCopyRestarted,
+    /// A replica that is behind waits for its disk before it fetches.
+    CatchUpAwaitsDisk,
+    /// A leader holds its high watermark back for a joining follower.
+    HighWatermarkHeld,
+    /// A follower keeps its copy of a compacted log, although the rest lacks tombstones or markers.
+    CompactedCopyContinued,
     /// A follower truncates a tail that the leader lacks.
     FollowerTruncates,
     /// A follower finds that a batch differs from the leader's.

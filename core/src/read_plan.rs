@@ -27,8 +27,20 @@ pub struct ReadPlan {
     pub at_least_one: bool,
     /// Holes are left out, unless one is all there is. Each header is looked at then.
     pub skips_holes: bool,
+    /// It continues the previous plan of a follower's response in the next segment. It yields bytes only if that plan has reached its
+    /// `bound`, and shares that plan's `max_bytes`.
+    pub continues: bool,
+    /// The driver reports its bytes for the leader's replication throttle.
+    pub is_throttled: bool,
     /// For who wants only what is committed.
     pub unlisted: Unlisted,
+}
+
+/// Returns the numbers of the plans that a response's `token` stands for.
+pub fn plans_of(plans: &[ReadPlan], token: u32) -> core::ops::Range<usize> {
+    let first = token as usize;
+    let following = plans[first + 1..].iter();
+    first..first + 1 + following.take_while(|plan| plan.continues).count()
 }
 
 /// Aborted transactions that the answer is to list, and that only files know.

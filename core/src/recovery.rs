@@ -14,7 +14,9 @@ use bytes::{Bytes, BytesMut};
 use crate::checkpoint::Checkpoint;
 use crate::error::Fault;
 use crate::ids::{Offset, SegmentId};
-use crate::log::{Epochs, LastBatch, Log, Producers, Segment, Segments, Transactions};
+use crate::log::{
+    CompactionHistory, Epochs, LastBatch, Log, Producers, Segment, Segments, Transactions,
+};
 use crate::mutant;
 use crate::records::{HEADER_LEN, Header, Marker, check_stored};
 
@@ -40,6 +42,8 @@ pub struct Recovered {
     pub committed: Offset,
     /// [`Log::compacted`].
     pub compacted: Offset,
+    /// [`Log::compaction_history`].
+    pub history: CompactionHistory,
     /// The log's checkpoint says all there is to know of what is below.
     pub covered: Offset,
 }
@@ -61,6 +65,7 @@ impl Recovered {
             cut_bytes: 0,
             committed: start,
             compacted: start,
+            history: CompactionHistory::default(),
             covered: start,
         }
     }
@@ -94,7 +99,7 @@ impl Recovered {
 
     /// The log's state.
     pub fn into_log(self) -> Log {
-        let compacted = self.compacted;
+        let (compacted, history) = (self.compacted, self.history);
         let log = Log::new(
             self.start,
             self.epochs,
@@ -102,7 +107,7 @@ impl Recovered {
             self.transactions,
             self.segments,
         );
-        log.compacted_to(compacted)
+        log.compacted_to(compacted).with_compaction_history(history)
     }
 }
 
@@ -200,6 +205,7 @@ pub struct Recovery {
     replaced: Option<Bytes>,
     start: Offset,
     compacted: Offset,
+    history: CompactionHistory,
     epochs: Epochs,
     producers: Producers,
     transactions: Transactions,
@@ -244,7 +250,7 @@ impl Recovery {
         let base = files.first().map_or(0, |file| file.id.base);
         let mut replaced = None;
         if let Some(cut) = cut {
-            let spans_cut = checkpoint.as_ref().is_some_and(|c| c.recovery_point > cut);
+            let spans_cut = checkpoint.as_ref().is_some_and(|c| c.spans(cut));
             let is_unusable = blind || spans_cut;
             mutant!(SpanIgnored => is_unusable = false);
             if is_unusable {
@@ -277,6 +283,7 @@ impl Recovery {
             replaced,
             start: base,
             compacted: base,
+            history: CompactionHistory::default(),
             epochs: Epochs::default(),
             producers: Producers::default(),
             transactions: Transactions::default(),
@@ -326,6 +333,7 @@ impl Recovery {
     fn resume(&mut self, checkpoint: Checkpoint) {
         self.start = checkpoint.start;
         self.compacted = checkpoint.compacted;
+        self.history = checkpoint.history;
         self.recovery_point = checkpoint.recovery_point;
         self.committed = checkpoint.recovery_point;
         self.epochs = checkpoint.epochs;
@@ -394,6 +402,7 @@ impl Recovery {
                     cut_bytes,
                     committed: self.committed,
                     compacted,
+                    history: self.history,
                     covered: self.recovery_point,
                 })
             }

@@ -147,8 +147,10 @@ pub enum TimerId {
     ReplicaBalance,
     /// Runs from when a broker is fenced until its replicas may move away.
     DeadBroker(BrokerId),
-    /// A throttled replica may fetch again.
-    Throttle(LogId),
+    /// The fetches that wait for the disk or for a throttle are checked again.
+    Backpressure,
+    /// The trial, the hold or the backoff of a follower that is joining a log's ISR ends.
+    Join(LogId, BrokerId),
     /// Leaders of tiered partitions look for segments to upload and to delete, and retry what has failed.
     Tiering,
     /// All directories of the object store are due for a sweep.
@@ -182,7 +184,8 @@ impl TimerId {
             | Self::Balance
             | Self::ReplicaBalance
             | Self::DeadBroker(_)
-            | Self::Throttle(_)
+            | Self::Backpressure
+            | Self::Join(..)
             | Self::Tiering
             | Self::RemoteSweep
             | Self::RemoteReads

@@ -126,6 +126,22 @@ pub fn set_independent_sectors(node: NodeId, sector_bytes: usize) {
     machine::lock(&machine::of(node)).sector_bytes = sector_bytes.try_into().ok();
 }
 
+/// Limits the bytes that the node's disk stores in a second. Fsyncs and direct writes then wait for their own bytes, and for all that
+/// the disk was given earlier.
+pub fn set_disk_rate(node: NodeId, bytes_per_second: Option<u64>) {
+    machine::lock(&machine::of(node)).disk_rate = bytes_per_second;
+}
+
+/// Makes all bytes between two different nodes take at least `one_way`, in both directions.
+pub fn set_link_delay(one: NodeId, other: NodeId, one_way: Duration) {
+    for (from, to) in [(one, other), (other, one)]
+        .into_iter()
+        .filter(|_| one != other)
+    {
+        (machine::lock(&machine::of(to)).link_delays).insert(from, one_way);
+    }
+}
+
 /// Sets whether the node's file system can allocate blocks ahead of a write, as it can by default.
 pub fn set_preallocation(node: NodeId, is_supported: bool) {
     machine::lock(&machine::of(node)).cannot_allocate = !is_supported;

@@ -34,6 +34,11 @@ pub(crate) struct Machine {
     pub(crate) planned_error: Option<(DiskError, u64)>,
     /// How long a name lookup takes.
     pub(crate) lookup_time: Duration,
+    /// The bytes that the disk stores in a second, if that is limited, and when it will have stored those that it was given.
+    pub(crate) disk_rate: Option<u64>,
+    pub(crate) disk_busy_until: Duration,
+    /// The steady delay of what each other node sends.
+    pub(crate) link_delays: BTreeMap<NodeId, Duration>,
     /// Locked files by inode, with a number that no other lock has.
     pub(crate) locks: BTreeMap<u64, u64>,
     pub(crate) next_lock: u64,

@@ -22,7 +22,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 77] = [
+pub(crate) const MODELS: [Model; 78] = [
     ("one-log-small", small::one_log),
     ("replicas-small", small::replicas),
     ("offsets-small", small::offsets),
@@ -58,6 +58,7 @@ pub(crate) const MODELS: [Model; 77] = [
     ("replicas-let-in", replicas::let_in),
     ("replicas-let-in-replaced", replicas::let_in_replaced),
     ("replicas-let-in-again", replicas::let_in_again),
+    ("replicas-joining", replicas::joining),
     ("replicas-snapshots", replicas::snapshots),
     ("replicas-replays", replicas::replays),
     ("replicas-unsynced", replicas::unsynced),

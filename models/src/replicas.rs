@@ -7,6 +7,7 @@
 //! another model asks about more.
 
 mod blackout;
+mod joining;
 mod moves;
 mod overruled;
 mod properties;
@@ -66,6 +67,8 @@ pub struct Bounds {
     pub snapshots: u8,
     /// Reassignments to two of the three brokers, and cancellations.
     pub moves: u8,
+    /// Trials, holds and backoffs of a joining follower whose time ends.
+    pub join_timeouts: u8,
     /// Brokers start with an empty image, as they do before the first snapshot is taken.
     pub replays: bool,
 }
@@ -78,6 +81,8 @@ pub enum Begins {
     /// The last broker was late, has left the in-sync set, and has caught up: its leader is asking for it. What can go
     /// wrong with that takes many steps from the start.
     Apart,
+    /// The last broker is outside the ISR, and trails the high watermark. It is about to pass its trial.
+    Trailing,
     /// Records count as stored before they are synced (`flush=os`): followers have synced two batches, their leader has not,
     /// and may lose them with its power. What is left must do.
     Unsynced,
@@ -131,6 +136,8 @@ pub enum Action {
     Heartbeat(BrokerId),
     /// A leader's lag timer for a follower fires twice, and finds it where it was.
     Lag(BrokerId, BrokerId),
+    /// A leader's timer for a joining follower fires.
+    JoinTimeout(BrokerId, TimerId),
     /// A broker can write nothing from now on.
     Lack(BrokerId),
     /// It can again.
@@ -234,6 +241,10 @@ impl Replicas {
         } else if left.lacks > 0 {
             actions.push(Action::Lack(id));
         }
+        if left.join_timeouts > 0 {
+            let joins = node.armed().filter(|it| matches!(it, TimerId::Join(..)));
+            actions.extend(joins.map(|timer| Action::JoinTimeout(id, timer)));
+        }
         if left.lags > 0 {
             let lag = |timer| match timer {
                 TimerId::Lag(follower) => Some(Action::Lag(id, follower)),
@@ -253,6 +264,7 @@ impl Model for Replicas {
         let begun = |min: &usize| match self.begins {
             Begins::New => World::new(self.bounds, *min, FlushPolicy::Sync),
             Begins::Apart => World::apart(self.bounds, *min),
+            Begins::Trailing => World::trailing(self.bounds, *min),
             Begins::Unsynced => World::unsynced(self.bounds, *min),
             Begins::Bereft => World::bereft(self.bounds, *min),
             Begins::Governing(id) => World::governing(id, self.bounds, *min),
@@ -414,6 +426,10 @@ fn go_wrong(world: &mut World, fault: Action) -> Option<()> {
             let asks = cluster.links.is_pending((id, controller, ALTER_PARTITION));
             // If it does not ask, its follower does not lag.
             return asks.then_some(());
+        }
+        Action::JoinTimeout(id, timer) => {
+            left.join_timeouts -= 1;
+            cluster.fire(id, timer);
         }
         Action::Restore(id) => {
             left.snapshots -= 1;

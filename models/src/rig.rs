@@ -306,9 +306,8 @@ impl Rig {
             return;
         };
         let disk = self.disk_mut(plan.log);
-        if let Some(bytes) = disk.map(|disk| disk.carry_out(plan)) {
-            self.tell(Event::Read(read, bytes));
-        }
+        let bytes = disk.map(|disk| disk.carry_out(plan));
+        self.tell(Event::Read(read, bytes.unwrap_or_default()));
     }
 
     /// Writes all that is to be written, and answers all reads, for models that ask about neither. The last read is answered first: while the others
@@ -542,6 +541,7 @@ impl Rig {
                 | Effect::Discard(_)
                 | Effect::Exit
                 | Effect::Yield
+                | Effect::MeasureDisk
                 | Effect::Configure(_)
                 | Effect::Demand { .. } => {}
                 other @ (Effect::ChangeVoters(..) | Effect::Close(_)) => {

@@ -34,6 +34,9 @@ const DEFAULTS: &[(&str, &str)] = &[
     // It would undo `move_leader`.
     ("auto.leader.rebalance.enable", "false"),
     ("group.initial.rebalance.delay.ms", "0"),
+    // The application may be deployed on Kafka.
+    ("acks.one.waits.for.isr", "false"),
+    ("offsets.retention.minutes", "10080"),
     ("offsets.topic.num.partitions", "3"),
     ("transaction.state.log.num.partitions", "3"),
 ];

@@ -126,6 +126,7 @@ pub(crate) async fn check_passes(
         Kind::CorruptReplica => found.broker.is_some_and(|id| {
             set_back.contains(&id) || disk(id).is_some_and(|it| it.failed_accesses > 0)
         }),
+        Kind::WrongClock => world.max_skew_ms() > 0,
         // The check is right about these groups.
         Kind::GroupBeyondEnd => commits_counters(&found.subject),
         kind => Problem::of(kind).is_warning(),

@@ -23,6 +23,7 @@ use crate::world::World;
 use crate::{audit, cpu, crowd, events};
 
 mod aimed;
+mod catch_up;
 mod corruption;
 mod damage;
 mod disaster;
@@ -36,7 +37,8 @@ mod strand;
 mod trial;
 mod voters;
 
-pub(crate) use slow::SlowPlan;
+pub(crate) use catch_up::CatchUpPlan;
+pub(crate) use slow::{FailoverPlan, SlowPlan};
 
 /// The longest that faults wait for the first acknowledgement.
 const FIRST_ACK: Duration = Duration::from_secs(20);

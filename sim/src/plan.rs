@@ -83,6 +83,8 @@ pub(crate) struct Plan {
     pub(crate) replication_factor: i16,
     pub(crate) offsets_replication_factor: i16,
     pub(crate) min_insync_replicas: i32,
+    /// The brokers set the keys that give Kafka's behaviour for replication, retention and `acks=1`.
+    pub(crate) has_kafka_settings: bool,
     /// `broker.session.timeout.ms`.
     pub(crate) session_ms: u32,
     /// `replica.lag.time.max.ms`.
@@ -352,6 +354,7 @@ impl Plan {
             replication_factor,
             offsets_replication_factor,
             min_insync_replicas: draw::pick(&[1, 2, 2, 3]).min(i32::from(least)),
+            has_kafka_settings: draw::percent(30),
             session_ms,
             heartbeat_ms: session_ms / 6,
             lag_ms,

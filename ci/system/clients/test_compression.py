@@ -57,9 +57,11 @@ def test_sequence_numbers_outlive_it(node, topic):
 
 def test_a_record_without_a_key_is_found_in_a_compressed_batch(node, topic):
     create(node, topic, cleanup_policy="compact")
-    client, errors = producer(node, linger_ms=200, compression_type="gzip"), {}
+    client, errors = producer(node, linger_ms=30_000, batch_num_messages=4, compression_type="gzip"), {}
     for n, key in enumerate([b"k", None, b"k", None]):
         client.produce(topic, b"x" * 500, key, 0, on_delivery=lambda error, _, n=n: errors.setdefault(n, error and error.name()))
-    assert client.flush(60) == 0
+    # `flush` would end the linger time, and could send the first record before the others have reached the partition's queue.
+    while len(errors) < 4:
+        client.poll(1)
     assert errors == {0: "_INVALID_DIFFERENT_RECORD", 1: "INVALID_RECORD", 2: "_INVALID_DIFFERENT_RECORD", 3: "INVALID_RECORD"}
     assert produce(node, topic, [b"x" * 500], keys=[b"k"], compression_type="gzip") == [0]

@@ -8,6 +8,7 @@ use highwater_client::{Client, Topic};
 use serde_json::json;
 
 use crate::ops::moves::{Move, Order, list, submit};
+use crate::ops::stalls::{Stalls, WINDOW};
 use crate::ops::topics;
 use crate::out::{Failure, Out, escape, to_rows};
 use crate::units;
@@ -38,7 +39,15 @@ pub(super) async fn run(
         wait(client, &[]).await?;
     }
     let topics = topics::every(client).await?;
-    let moves = list(client, &topics).await?;
+    let mut moves = list(client, &topics).await?;
+    if !command.cancel && moves.iter().any(|one| one.is_progress_unknown) {
+        let (mut stalls, began) = (Stalls::default(), Instant::now());
+        stalls.explain(&mut moves, Duration::ZERO);
+        highwater_client::sleep(WINDOW).await;
+        let topics = topics::every(client).await?;
+        moves = list(client, &topics).await?;
+        stalls.explain(&mut moves, began.elapsed());
+    }
     if command.cancel {
         submit(
             client,
@@ -73,6 +82,9 @@ pub(super) async fn run(
             if one.is_size_unknown && !out.is_json() {
                 row["bytes_left"] = "unknown".into();
             }
+            if one.is_progress_unknown && !out.is_json() {
+                row["stuck"] = "unknown".into();
+            }
         }
         out.rows(&columns, &rows)?;
     }
@@ -83,9 +95,11 @@ pub(super) async fn run(
 pub(super) async fn wait(client: &mut Client, orders: &[Order]) -> Result<(), Failure> {
     let is_terminal = std::io::stderr().is_terminal();
     let (mut most_bytes, mut printed, mut idle_since) = (0, None::<Instant>, Instant::now());
+    let (mut stalls, began) = (Stalls::default(), Instant::now());
     loop {
         let topics = topics::every(client).await?;
-        let moves = list(client, &topics).await?;
+        let mut moves = list(client, &topics).await?;
+        stalls.explain(&mut moves, began.elapsed());
         if moves.is_empty() {
             let Some((topic, number, _)) = orders.iter().find(|order| !is_done(&topics, order))
             else {

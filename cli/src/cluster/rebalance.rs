@@ -7,7 +7,7 @@ use clap::Args;
 use highwater_client::admin::complete;
 use highwater_client::health::Reports;
 use highwater_client::{Client, Topic, Whom};
-use highwater_core::balance::{self, Broker, Partition, TooFewBrokers, Usage};
+use highwater_core::balance::{self, Broker, DiskSpace, Partition, TooFewBrokers, Usage};
 use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::moves;
 use crate::ops::brokers::{self, BROKER_RESOURCE, State};
-use crate::ops::moves::{Order, list, submit};
+use crate::ops::moves::{Order, fix_replicas, list, submit};
 use crate::ops::{log_dirs, topics};
 use crate::out::{Failure, Out, warn};
 use crate::units;
@@ -46,13 +46,13 @@ pub(crate) enum Goal<'a> {
 }
 
 /// What the planner needs to know of a cluster.
-struct Inventory {
-    brokers: Vec<Broker>,
-    /// The free bytes of each broker that reports them.
-    free: BTreeMap<i32, u64>,
+pub(super) struct Inventory {
+    pub(super) brokers: Vec<Broker>,
+    /// The disk space of each broker that reports it.
+    pub(super) disks: BTreeMap<i32, DiskSpace>,
     /// The topic, the number and the leader of each entry of `partitions`.
-    names: Vec<(String, i32, i32)>,
-    partitions: Vec<Partition>,
+    pub(super) names: Vec<(String, i32, i32)>,
+    pub(super) partitions: Vec<Partition>,
     /// For each entry of `partitions`, the replicas that are outside the ISR, corrupt or failed.
     unhealthy: Vec<Vec<i32>>,
 }
@@ -92,6 +92,9 @@ pub(crate) async fn run(
         )
     };
     let orders: Vec<Order> = changes.iter().map(order).collect();
+    if let Goal::Replicas(topic, _) = goal {
+        fix_replicas(client, topic).await?;
+    }
     submit(client, &orders).await?;
     if let Goal::Drain(id) = goal {
         cordon(client, id).await?;
@@ -111,13 +114,13 @@ pub(crate) async fn run(
     }
 }
 
-async fn inventory(
+pub(super) async fn inventory(
     client: &mut Client,
     topics: &[Topic],
     goal: Goal<'_>,
 ) -> Result<Inventory, Failure> {
     let described = brokers::list(client, topics).await?;
-    let (mut brokers, mut free, mut sizes) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+    let (mut brokers, mut disks, mut sizes) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
     for row in described.live.iter().chain(&described.dead) {
         let id = row.id;
         let mut usage = Usage::Keep;
@@ -136,7 +139,8 @@ async fn inventory(
                 .iter()
                 .map(|directory| u64::try_from(directory.usable_bytes).ok())
                 .sum();
-            free.extend(usable.map(|bytes| (id, bytes)));
+            let total = open.iter().map(|it| it.total_bytes.unsigned_abs()).sum();
+            disks.extend(usable.map(|free| (id, DiskSpace { free, total })));
             usage = if open.is_empty() {
                 Usage::Keep
             } else {
@@ -190,7 +194,7 @@ async fn inventory(
     }
     Ok(Inventory {
         brokers,
-        free,
+        disks,
         names,
         partitions,
         unhealthy,
@@ -267,8 +271,13 @@ impl Inventory {
             }
         }
         for (id, bytes) in incoming {
-            if let Some(free) = self.free.get(&id).filter(|free| **free < bytes) {
-                let [bytes, free] = [bytes, *free].map(|bytes| units::bytes(bytes.into()));
+            if let Some(free) = self
+                .disks
+                .get(&id)
+                .map(|it| it.free)
+                .filter(|free| *free < bytes)
+            {
+                let [bytes, free] = [bytes, free].map(|bytes| units::bytes(bytes.into()));
                 return Err(Failure::Said(format!(
                     "broker {id} would receive {bytes}, but has only {free} free: free space there, or cordon it"
                 )));

@@ -17,6 +17,7 @@ use super::connect::{Connector, Pool};
 use super::history::History;
 use super::survey::{self, Survey};
 use crate::ops::health;
+use crate::ops::stalls::Stalls;
 use crate::{time, web};
 
 const MAX_SESSIONS: usize = 32;
@@ -47,6 +48,7 @@ pub(super) struct Session {
     pub(super) timestamps: RefCell<super::groups::Timestamps>,
     survey: Cache<Survey>,
     health: Cache<health::Overview>,
+    stalls: RefCell<Stalls>,
     began: Duration,
     last_used: Cell<Duration>,
     is_revoked: Cell<bool>,
@@ -67,6 +69,7 @@ impl Session {
             timestamps: RefCell::default(),
             survey: Cache::default(),
             health: Cache::default(),
+            stalls: RefCell::default(),
             began: clock::mono(),
             last_used: Cell::new(clock::mono()),
             is_revoked: Cell::new(false),
@@ -112,9 +115,13 @@ impl Session {
             let read = async |client: &mut highwater_client::Client| {
                 // This tells an unreachable cluster from other failures.
                 client.brokers().await?;
-                Ok(health::overview(client).await?)
+                Ok::<_, ApiError>(health::overview(client).await?)
             };
-            session.pool.with(read).await
+            let mut overview = session.pool.with(read).await?;
+            if let Some(moves) = &mut overview.moves {
+                session.stalls.borrow_mut().explain(moves, clock::mono());
+            }
+            Ok(overview)
         };
         self.health.get(load).await
     }

@@ -3,6 +3,7 @@
 pub(crate) mod effects;
 
 use clap::ValueEnum;
+use highwater_client::admin::brokers::{BROKER_RESOURCE, api_versions_request};
 use highwater_client::{Client, Error, Whom};
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -122,6 +123,32 @@ pub(crate) async fn read(
     configs.map_err(|error| explain(kind, error))
 }
 
+/// Returns the configs that were set at run time for a broker that is down. Returns `None` for any other resource.
+pub(crate) async fn read_if_down(
+    client: &mut Client,
+    kind: Kind,
+    name: &str,
+) -> Result<Option<Vec<Setting>>, Failure> {
+    let (whom, resource_type, resource_name) = resource(kind, name)?;
+    let Some(down) = why_down(client, kind, whom).await else {
+        return Ok(None);
+    };
+    let through_other = (Whom::Anyone, resource_type, resource_name);
+    match describe_resource(client, through_other, name, true, false).await {
+        // The broker does not exist or is not fenced yet, or the cluster is Kafka.
+        Err(error) if error.code() == Some(INVALID_REQUEST) => Err(down.into()),
+        settings => Ok(Some(settings?)),
+    }
+}
+
+/// Returns the error of a request to the broker whose configs are meant, if it does not respond.
+async fn why_down(client: &mut Client, kind: Kind, whom: Whom<'_>) -> Option<Error> {
+    if kind != Kind::Broker || whom == Whom::Anyone {
+        return None;
+    }
+    client.once(whom, &api_versions_request()).await.err()
+}
+
 /// Returns all settings, with their descriptions.
 pub(crate) async fn read_described(
     client: &mut Client,
@@ -164,6 +191,7 @@ async fn describe_resource(
         (TOPIC_RESOURCE, _) => "topic",
         (_, Whom::Broker(_)) => "broker",
         _ if resource_name.is_empty() => "all-brokers",
+        (BROKER_RESOURCE, _) => "broker",
         _ => "group",
     };
     let request = DescribeConfigsRequest {
@@ -241,7 +269,11 @@ pub(crate) async fn alter(
     configs: Vec<(String, i8, Option<String>)>,
     validate_only: bool,
 ) -> Result<(), Failure> {
-    let (whom, resource_type, resource_name) = resource(kind, name)?;
+    let (mut whom, resource_type, resource_name) = resource(kind, name)?;
+    // Kafka accepts the change only at the broker itself. Highwater accepts it anywhere, and its controller rejects an unknown ID.
+    if why_down(client, kind, whom).await.is_some() {
+        whom = Whom::Anyone;
+    }
     let configs = configs
         .into_iter()
         .map(|(name, config_operation, value)| AlterableConfig {

@@ -21,7 +21,7 @@ pub(super) struct Create {
     /// Number of partitions [default: the broker's num.partitions].
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Replication factor [default: the broker's default.replication.factor].
+    /// Replication factor [default: the broker's default.replication.factor, or one for each broker up to 3].
     #[arg(long, short, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// The broker IDs of each partition, preferred leader first. 1:2,2:3 makes two partitions with two replicas each.

@@ -39,7 +39,7 @@ pub(super) struct Restore {
     /// The new topic's name [default: the old name].
     #[arg(long = "as", value_name = "TOPIC")]
     new_name: Option<String>,
-    /// Replication factor [default: the broker's default.replication.factor].
+    /// Replication factor [default: the broker's default.replication.factor, or one for each broker up to 3].
     #[arg(long, short, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// A topic config that replaces the old topic's, such as retention.ms=-1. Can be repeated.
@@ -130,7 +130,7 @@ pub(super) async fn restore(
     configs.extend(command.config.iter().cloned());
     if !configs.contains_key("retention.ms") {
         warn(
-            "the topic has no retention.ms, so this cluster's default applies at once: to keep all records, restore it with --config retention.ms=-1 --config retention.bytes=-1",
+            "the topic has no retention.ms, so this cluster's default applies: to keep all records, restore it with --config retention.ms=-1 --config retention.bytes=-1",
         );
     }
     let topic = CreatableTopic {

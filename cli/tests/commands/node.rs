@@ -2,8 +2,10 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
@@ -205,4 +207,16 @@ pub(crate) fn column(rows: &Value, field: &str) -> Value {
 /// Returns the numbers below `count`, one per line.
 pub(crate) fn numbers(count: usize) -> String {
     (0..count).map(|number| format!("{number}\n")).collect()
+}
+
+/// Returns a free address. Its port is below the ephemeral range, so that no other socket takes it while its node is down.
+pub(crate) fn free_address() -> String {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    // Test processes that run side by side begin at different ports.
+    let first = std::process::id() * 101;
+    (0..1000)
+        .map(|_| 21_000 + (first + COUNT.fetch_add(1, Ordering::Relaxed)) % 1000)
+        .map(|port| format!("127.0.0.1:{port}"))
+        .find(|address| TcpListener::bind(address).is_ok())
+        .expect("no port is free")
 }

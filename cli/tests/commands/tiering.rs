@@ -135,13 +135,14 @@ fn a_recovery_needs_the_clusters_store_and_then_watches_the_inherited_objects() 
     );
     assert!(recover.output().unwrap().status.success());
 
-    fs::remove_file(only_object(&store)).unwrap();
+    fs::remove_file(first_object(&store)).unwrap();
     wait_for_health(&Node::start_in(directory), r#""lost_objects":["t-0@1"]"#);
 }
 
-fn only_object(store: &Path) -> PathBuf {
+fn first_object(store: &Path) -> PathBuf {
     let is_object = |path: &PathBuf| path.extension().is_some_and(|end| end == "segment");
-    files(store).into_iter().find(is_object).unwrap()
+    // A slow producer's batches can end up in several objects.
+    files(store).into_iter().filter(is_object).min().unwrap()
 }
 
 pub(crate) fn wait_for_health(node: &Node, text: &str) {
@@ -162,14 +163,12 @@ fn health_fails_for_a_corrupt_object_once_it_is_read_and_for_a_truncated_one_at_
     node.ok(&format!("topics create t -p 1 {TIERED}"));
     node.pipe("produce t", numbers(100));
     node.wait_for("topics describe t -o json", r#""bytes":0,"#);
-    let object = only_object(&store);
+    let object = first_object(&store);
     let intact = fs::read(&object).unwrap();
 
     fs::write(&object, [&[1], &intact[1..]].concat()).unwrap();
-    let mut consumer = node.command("consume t").spawn().unwrap();
+    node.fails("consume t", "", "t-0: the broker cannot read offset 0");
     wait_for_health(&node, r#""unreadable_objects":["t-0:corrupt@1"]"#);
-    consumer.kill().unwrap();
-    consumer.wait().unwrap();
     wait_for_health(&node, r#""lost_objects":["t-0@1"]"#);
     fs::write(&object, &intact).unwrap();
     wait_for_health(&node, HEALTHY);
@@ -193,7 +192,7 @@ fn objects_that_arrive_after_a_recovery_fail_health_until_that_is_accepted() {
     assert!(recover.output().unwrap().status.success());
     wait_for_health(&Node::start_in(directory.clone()), HEALTHY);
 
-    let object = only_object(&store);
+    let object = first_object(&store);
     fs::copy(
         &object,
         object.with_file_name(format!("{:020}-0-7.segment", 10)),

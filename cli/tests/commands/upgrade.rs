@@ -70,7 +70,9 @@ fn copy_files(fixture: &str, destination: &Path) {
 fn copy_fixture(fixture: &str, test: &str) -> PathBuf {
     let directory = test_directory(test);
     copy_files(fixture, &directory.join("data"));
-    let properties = "node.id=1\nlog.dirs=data\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.retention.check.interval.ms=10\n";
+    // The arrival must not hide that a fixture's old records would expire.
+    let properties = "node.id=1\nlog.dirs=data\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.retention.check.interval.ms=10\n\
+                      log.retention.counts.arrival=false\n";
     fs::write(directory.join("server.properties"), properties).unwrap();
     directory
 }
@@ -346,6 +348,20 @@ fn cluster_reports_an_upgrade_until_the_level_is_raised() {
     node.run("cluster upgrade");
     assert_eq!(node.json("cluster")["is_upgrade_unfinished"], false);
     assert!(!node.run("cluster").contains("upgrade"));
+}
+
+#[test]
+fn the_upgrade_to_level_6_lists_the_topics_with_too_few_replicas_once() {
+    let node = Node::start(&copy_fixture("format-5", "short-topics"));
+    for (flags, action, level) in [
+        (" --dry-run --keep-replicas", Some("keep"), 5),
+        ("", Some("add when brokers join"), 6),
+        ("", None, 6),
+    ] {
+        let output = node.json(&format!("cluster upgrade{flags}"));
+        let first = &output["topics_with_too_few_replicas"][0];
+        assert_eq!((first["action"].as_str(), node.level()), (action, level));
+    }
 }
 
 #[test]

@@ -193,7 +193,7 @@ fn select(options: &RestoreOptions, manifest: &mut Manifest, warn: fn(&str)) -> 
             })
         {
             warn(&format!(
-                "the cut is older than the retention.ms of {name}, so its records will soon be deleted; --config retention.ms=-1 keeps them"
+                "the cut is older than the retention.ms of {name}, so its records will be deleted at most that long after the restore; --config retention.ms=-1 keeps them"
             ));
         }
         for log in &mut topic.partitions {

@@ -137,9 +137,10 @@ impl<'a> Index<'a> {
             }
             Kind::SilentVoter => (self.about(subject, &DOWN))
                 .or_else(|| self.about(subject, &[Kind::WentBack, Kind::ForeignNode])),
+            Kind::DelayedRetention => self.any(&[Kind::WrongClock]),
             Kind::NoController => self.any(&[Kind::WentBack]).or_else(|| self.any(&DOWN)),
             Kind::OfflinePartition => (found.missing.iter().find_map(down))
-                .or_else(|| self.about(subject, &[Kind::FailedReplica]))
+                .or_else(|| self.about(subject, &[Kind::FailedReplica, Kind::SuspendedReplica]))
                 // After a restore of the metadata, no ISR is trusted.
                 .or_else(|| self.any(&[Kind::WentBack])),
             Kind::UnderReplicated => {
@@ -148,6 +149,7 @@ impl<'a> Index<'a> {
                     &[
                         Kind::OfflinePartition,
                         Kind::FailedReplica,
+                        Kind::SuspendedReplica,
                         Kind::CorruptReplica,
                     ],
                 );

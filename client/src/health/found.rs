@@ -34,13 +34,15 @@ impl Found {
     /// Returns the subject, if that is a node.
     pub fn node(&self) -> Option<i32> {
         use Kind::{
-            DeadBroker, FailingStore, ForeignNode, LaterHistory, LaterMetadata, SilentVoter,
-            UnreachableBroker, WentBack, WrongStore,
+            DeadBroker, DelayedRetention, FailingStore, ForeignNode, LaterHistory, LaterMetadata,
+            SilentVoter, UnreachableBroker, WentBack, WrongClock, WrongStore,
         };
         let kinds = [
             WentBack,
             LaterMetadata,
             ForeignNode,
+            WrongClock,
+            DelayedRetention,
             LaterHistory,
             FailingStore,
             WrongStore,

@@ -3,7 +3,7 @@
 use highwater_core::finding::Kind;
 
 /// The worst first: what loses more records the longer it lasts, what is lost, what is unavailable, and what is at risk.
-const FAILURES: [(&str, &[Kind]); 23] = [
+const FAILURES: [(&str, &[Kind]); 25] = [
     ("nodes that went back in time", &[Kind::WentBack]),
     ("a later history in the object store", &[Kind::LaterHistory]),
     ("suspended retention and compaction", &[Kind::LaterMetadata]),
@@ -24,8 +24,10 @@ const FAILURES: [(&str, &[Kind]); 23] = [
     ("a failing object store", &[Kind::FailingStore]),
     ("unreadable objects", &[Kind::UnreadableObject]),
     ("failed replicas", &[Kind::FailedReplica]),
+    ("suspended replicas", &[Kind::SuspendedReplica]),
     ("corrupt replicas", &[Kind::CorruptReplica]),
     ("nodes of another cluster", &[Kind::ForeignNode]),
+    ("wrong clocks", &[Kind::WrongClock]),
     ("dead brokers", &[Kind::DeadBroker]),
     ("unreachable brokers", &[Kind::UnreachableBroker]),
     ("silent voters", &[Kind::SilentVoter]),
@@ -37,8 +39,9 @@ const FAILURES: [(&str, &[Kind]); 23] = [
 ];
 
 /// These do not fail the check, because an ordinary day has them: every rolling change of a default makes the defaults differ.
-const WARNINGS: [(&str, &[Kind]); 4] = [
+const WARNINGS: [(&str, &[Kind]); 5] = [
     ("other histories in the object store", &[Kind::OtherHistory]),
+    ("delayed retention", &[Kind::DelayedRetention]),
     ("differing defaults", &[Kind::DifferingDefault]),
     ("quarantined copies", &[Kind::Quarantined]),
     ("stale leader epochs", &[Kind::StaleGroupEpoch]),

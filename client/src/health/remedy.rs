@@ -54,9 +54,16 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
         Kind::DeadBroker | Kind::SilentVoter => vec![format!("highwater start FILE    # on node {node}; if it is running, read its log")],
         Kind::UnreachableBroker => vec![format!("highwater cluster    # shows the address at which node {node} does not respond")],
         Kind::ForeignNode => vec![format!("cat DATA/__cluster_metadata-0/cluster.id    # compare node {node} with the others, and check its log.dirs")],
+        Kind::WrongClock => vec![format!("timedatectl    # on node {node}; correct its clock")],
+        Kind::DelayedRetention => vec![format!("timedatectl    # on node {node}; if its clock is right, start the other nodes, or restart a single node")],
         Kind::OfflinePartition => vec![format!("{elect} --dry-run    # only if no ISR member can return; shows what would be lost")],
         Kind::UnderReplicated => vec!["highwater topics describe --under-replicated    # shows which brokers have yet to catch up".into()],
         Kind::FailedReplica => vec![format!("dmesg    # on node {node}; the event in its log says whether a restart helps")],
+        Kind::SuspendedReplica => vec![match found.cause {
+            Some(Cause::NoDescriptors) => format!("systemctl edit highwater    # on node {node}; raise LimitNOFILE, and restart it"),
+            Some(Cause::FsyncStalled) => format!("iostat -x 1    # on node {node}"),
+            _ => format!("highwater cluster log-dirs --partitions    # shows what fills the disk of node {node}; never delete segment files"),
+        }],
         Kind::CorruptReplica => vec![format!("highwater log dump DATA/{subject}    # on node {node}; names what is corrupt")],
         Kind::WrongStore | Kind::FailingStore | Kind::UnreadableObject => {
             vec![format!("highwater configs show broker {node} --all    # check remote.log.storage.url, and read the node's log")]

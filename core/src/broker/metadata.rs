@@ -180,9 +180,14 @@ impl Broker {
                 .eligible_leaders(topic, number)
                 .contains(&turn.me())
         };
+        let may_grow = delta.has_wanted_replicas
+            || delta.broker_configured
+            || !delta.brokers.is_empty()
+            || !delta.reassigned.is_empty();
         if turn.is_controller()
             && !turn.timers.is_armed(&TimerId::Heartbeat)
-            && delta.partitions.iter().any(is_eligible)
+            && (delta.partitions.iter().any(is_eligible)
+                || may_grow && turn.image.growing_partitions().next().is_some())
         {
             self.announce(turn);
         }

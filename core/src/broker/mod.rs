@@ -417,7 +417,12 @@ impl Broker {
                 {
                     self.replicas.on_remote(turn, id, result.clone());
                 }
-                let chunk = self.replicas.table().on_remote_read(turn, id, result);
+                let mut chunk = self.replicas.table().on_remote_read(turn, id, result);
+                if let Some(chunk) = &mut chunk
+                    && let Some(cause) = chunk.failure
+                {
+                    chunk.is_lost = self.replicas.tiering().proves_loss(turn.image, cause);
+                }
                 self.on_chunk(turn, chunk);
             }
             _ => self.replicas.on_remote(turn, id, result),
@@ -447,7 +452,7 @@ impl Broker {
                 self.controller.on_connection_lost(conn);
                 turn.admitted.forget(conn);
                 turn.fetch_sessions.close(conn);
-                self.replicas.leading_mut().0.sessions_mut().close(conn);
+                self.replicas.leading_mut().sessions_mut().close(conn);
             }
             Lost::Call(peer, id) => {
                 if let Some(call) = turn.calls.take(id) {
@@ -484,7 +489,7 @@ impl Broker {
             TimerId::BrokerSession(broker) => self.controller.on_session_over(turn, broker),
             TimerId::Balance => self.controller.on_balance_check(turn),
             TimerId::ReplicaBalance | TimerId::DeadBroker(_) => self.controller.move_replicas(turn),
-            TimerId::RemoteReads => handlers::on_remote_reads_timer(turn),
+            TimerId::RemoteReads => handlers::on_remote_reads_timer(turn, replicas),
             TimerId::ShareGroup(group) => {
                 self.shares.on_group_timer(turn, replicas.table(), &group)
             }
@@ -496,7 +501,8 @@ impl Broker {
             | TimerId::InSync
             | TimerId::Fetch(_)
             | TimerId::Stored(_)
-            | TimerId::Throttle(_)
+            | TimerId::Backpressure
+            | TimerId::Join(..)
             | TimerId::Retention
             | TimerId::Producers
             | TimerId::Compaction

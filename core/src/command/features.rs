@@ -29,11 +29,15 @@ pub const MIN_METADATA_VERSION: i16 = 4;
 /// The level of [`METADATA_VERSION`] from which sealed segments get index files, and checkpoints omit their entries.
 pub const INDEX_FILES_METADATA_VERSION: i16 = 5;
 
+/// The level of [`METADATA_VERSION`] from which topics follow the default replication factor, an unset `min.insync.replicas` can be 2, and
+/// `acks=1` is served as `acks=all`.
+pub const SAFE_DEFAULTS_METADATA_VERSION: i16 = 6;
+
 /// The highest level of [`METADATA_VERSION`] that 0.5.0 supports, the oldest release from which a rolling upgrade starts.
 pub const OLDEST_PEER_METADATA_VERSION: i16 = 5;
 
 /// The highest level of [`METADATA_VERSION`] that this release supports.
-pub const LATEST_METADATA_VERSION: i16 = 5;
+pub const LATEST_METADATA_VERSION: i16 = 6;
 
 /// How transactions go on, as in Kafka (KIP-890). At level 2 clients tell no coordinator what they write to, and each transaction has an epoch of
 /// its own. It stands for no format of ours: whoever knows it reads all that was written at any level.

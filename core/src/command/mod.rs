@@ -8,7 +8,7 @@ mod format0;
 pub use features::{
     FEATURES, Feature, INDEX_FILES_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
     METADATA_VERSION, MIN_METADATA_VERSION, OLDEST_PEER_METADATA_VERSION,
-    TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
+    SAFE_DEFAULTS_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
 };
 pub(crate) use features::{RECOVERY_METADATA_VERSION, is_known};
 pub(crate) use format0::LISTENER;
@@ -23,7 +23,7 @@ use crate::wire::generated::{
     ConfigRecord, ElectedEndRecord, FeatureLevelRecord, LastCopyLostRecord, LaterMetadataRecord,
     PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord, ReassignmentRecord,
     RemoteLogRecord, RemoteTopicRecord, RemoveBrokerRecord, RemoveTopicRecord,
-    ScramCredentialRecord, TopicRecord,
+    ScramCredentialRecord, TopicRecord, WantedReplicasRecord,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -93,6 +93,7 @@ records! {
     ElectedEnd: ElectedEndRecord;
     Bookmark: BookmarkRecord;
     LaterMetadata: LaterMetadataRecord;
+    WantedReplicas: WantedReplicasRecord;
 }
 
 /// Version in which records are written.
@@ -128,7 +129,7 @@ impl Record {
                 .map(|part| 20 + part.entity_name.as_ref().map_or(0, |name| name.len()))
                 .sum(),
             Self::RemoteTopic(record) => record.source.len(),
-            Self::RemoteLog(record) => 20 + record.segments.len(),
+            Self::RemoteLog(record) => 20 + record.segments.len() + 24 * record.late_arrivals.len(),
             _ => 0,
         };
         40 + more

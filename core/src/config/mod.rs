@@ -104,6 +104,10 @@ pub struct Config {
     pub sets_replication_factor: bool,
     /// The properties file does not set `min.insync.replicas`, so the broker takes the value of the others.
     pub inherits_min_isr: bool,
+    /// `acks.one.waits.for.isr`: from level 6 on, `acks=1` is served as `acks=all`.
+    pub acks_one_waits_for_isr: bool,
+    /// `log.retention.counts.arrival`: a segment expires only once its last record has been here for the retention time.
+    pub retention_counts_arrival: bool,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election: bool,
     /// `delete.topic.enable`.
@@ -178,6 +182,8 @@ pub struct Config {
     pub offset_metadata_max_bytes: u32,
     /// `offsets.retention.minutes`, in milliseconds.
     pub offsets_retention_ms: i64,
+    /// `offsets.retention.minutes` is unset, so that time only says which groups may be evicted.
+    pub keeps_offsets: bool,
     /// `offsets.retention.check.interval.ms`; 0: never.
     pub offsets_retention_check_ms: u32,
     /// `producer.id.expiration.ms`: what a producer wrote last is remembered for so long, and until the next check.
@@ -294,6 +300,11 @@ const DAY_MS: i64 = 24 * 3_600_000;
 const WEEK_MS: i64 = 7 * DAY_MS;
 
 impl Config {
+    /// Returns true if this node leaves `min.insync.replicas` to the cluster.
+    pub(crate) fn is_min_isr_unset(&self) -> bool {
+        self.inherits_min_isr && self.min_insync_replicas == 1
+    }
+
     /// The setting of this name, if Kafka has one.
     pub(crate) fn setting(&self, name: &str) -> Option<&Setting> {
         let at = self
@@ -352,6 +363,8 @@ impl Config {
             sets_partitions: false,
             sets_replication_factor: false,
             inherits_min_isr: false,
+            acks_one_waits_for_isr: false,
+            retention_counts_arrival: false,
             unclean_leader_election: false,
             deletes_topics: true,
             auto_create_topics: true,
@@ -388,6 +401,7 @@ impl Config {
             streams_groups: Default::default(),
             offset_metadata_max_bytes: 4_096,
             offsets_retention_ms: WEEK_MS,
+            keeps_offsets: true,
             offsets_retention_check_ms: 600_000,
             producer_id_expiration_ms: DAY_MS as u32,
             producer_id_check_ms: 600_000,

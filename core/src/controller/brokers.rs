@@ -67,6 +67,7 @@ impl Controller {
         self.hear(turn, id, -1);
         self.step_downs.remove(&id);
         self.log_ends.remove(&id);
+        self.growth.remove(&id);
         let image = self.planned(turn.image);
         let (mut all, mut others) = (Vec::from([id]), Vec::new());
         let was_killed = dead_run.is_some();
@@ -216,6 +217,7 @@ impl Controller {
             if turn.member(id).is_some() && !self.planned(turn.image).is_alive(id) {
                 self.hear(turn, id, request.current_metadata_offset);
                 if request.broker_epoch < 0 {
+                    turn.compare_clocks(id, request.time_ms, &mut response);
                     self.record_later_metadata(turn, request);
                     self.note_supported(turn.image, request);
                 }
@@ -225,6 +227,7 @@ impl Controller {
             return (response, None);
         }
         self.hear(turn, id, request.current_metadata_offset);
+        turn.compare_clocks(id, request.time_ms, &mut response);
         self.processes.on_request(id, conn);
         // This process runs, so a registration that waits to replace it is a copy's.
         self.killed.remove(&id);
@@ -232,6 +235,7 @@ impl Controller {
         self.note_corruption(request);
         self.note_last_copies(request);
         self.note_log_ends(id, &request.leaderless_logs);
+        self.maybe_add_replicas(turn, request);
         self.record_bookmark(turn, request);
         self.record_later_metadata(turn, request);
         let adopted = self.adopt_store(turn, id, request.proposed_store_id);

@@ -11,6 +11,7 @@ mod changes;
 mod configs;
 mod corruption;
 mod elections;
+mod growth;
 mod in_sync;
 mod last_copies;
 mod last_known;
@@ -43,6 +44,7 @@ pub(crate) use balance::watch_balance;
 pub(crate) use changes::Changes;
 pub(crate) use configs::{ConfigChange, plan_all_configs, plan_configs};
 pub(crate) use elections::{elect_preferred, unregistered};
+pub(crate) use growth::{follow_default, wanted_replicas};
 pub(crate) use placement::{NewTopic, plan_partitions, plan_removal, plan_topic};
 pub(crate) use sessions::{hasten_session, on_broker};
 
@@ -69,8 +71,10 @@ pub(crate) struct Controller {
     processes: processes::Processes,
     /// By broker and partition: how often it has given up leadership since it registered.
     step_downs: BTreeMap<BrokerId, BTreeMap<(Uuid, i32), u8>>,
-    /// By broker: its epoch, and the highest metadata version that its heartbeats report.
-    supported: BTreeMap<BrokerId, (i64, i16)>,
+    /// By broker: what a raise of the feature level must know of it.
+    supported: BTreeMap<BrokerId, upgrade::Supported>,
+    /// By broker: what the next additions of replicas are planned from.
+    growth: BTreeMap<BrokerId, growth::Report>,
     /// Commands of this controller that are proposed and not yet committed, in order.
     in_flight: VecDeque<Arc<Command>>,
     /// The image that they will make.
@@ -218,6 +222,7 @@ impl Controller {
         self.log_ends.clear();
         self.proposed_stores.clear();
         self.supported.clear();
+        self.growth.clear();
         self.step_downs.clear();
         self.in_flight.clear();
         self.planned = None;

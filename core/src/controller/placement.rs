@@ -4,12 +4,15 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
+use super::growth::wanted_replicas;
 use super::remote::{plan_restore, plan_tiering};
 use crate::command::Record;
 use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
-use crate::image::{Image, ResourceType, check_config, check_together, illegal_name, is_reserved};
+use crate::image::{
+    Image, ResourceType, check_config, check_together, illegal_name, is_reserved, usable_brokers,
+};
 use crate::mutant;
 use crate::names::is_internal;
 use crate::turn::Turn;
@@ -27,6 +30,8 @@ pub(crate) struct NewTopic {
     pub(crate) partitions: i32,
     /// -1: the default.
     pub(crate) replication_factor: i16,
+    /// The replicas that an internal topic is to reach as brokers join, or 0.
+    pub(crate) wanted_replicas: i16,
     /// Replicas by partition, if the caller chose them.
     /// By number.
     pub(crate) assignments: Vec<(i32, Vec<i32>)>,
@@ -102,11 +107,23 @@ pub(crate) fn plan_topic(
     for (number, replicas) in replicas.into_iter().enumerate() {
         records.push(brokers.partition(id, number as i32, replicas));
     }
+    let has_default_factor = topic.replication_factor == -1 && topic.assignments.is_empty();
+    let wanted = match has_default_factor {
+        true => turn.config.replication_factor,
+        false => topic.wanted_replicas,
+    };
+    if wanted > replication_factor && image.has_safe_defaults() {
+        records.push(wanted_replicas(id, wanted));
+    }
     let tiering = plan_tiering(image, turn.config, (&topic.name, id), &set)?;
     match &topic.restore {
-        Some((source, logs)) => {
-            records.extend(plan_restore(image, tiering, (source, logs), partitions)?)
-        }
+        Some((source, logs)) => records.extend(plan_restore(
+            image,
+            tiering,
+            (source, logs),
+            partitions,
+            turn.arrival_time(),
+        )?),
         None => records.extend(tiering.map(Record::RemoteTopic)),
     }
     for (name, value) in set {
@@ -341,10 +358,11 @@ fn place(
     } else {
         topic.partitions
     };
-    let factor = if topic.replication_factor == -1 {
-        config.replication_factor
-    } else {
-        topic.replication_factor
+    let usable = i16::try_from(usable_brokers(image)).unwrap_or(i16::MAX);
+    let factor = match topic.replication_factor {
+        -1 if config.sets_replication_factor => config.replication_factor,
+        -1 => config.replication_factor.min(usable.max(1)),
+        factor => factor,
     };
     if !(1..=MAX_PARTITIONS).contains(&partitions) {
         let why = format!(

@@ -139,7 +139,12 @@ impl Controller {
             .filter(|id| isr.contains(id) && self.is_usable(image, key, **id))
             .count();
         image.topic_by_id(key.0).is_some_and(|(_, topic)| {
-            in_isr >= image.min_insync_replicas(topic, config).min(replicas.len())
+            // A controller-only node has no default of its own.
+            let defaults = replicas
+                .iter()
+                .map(|id| image.default_min_isr(*id, topic, key.1) as usize);
+            let min = defaults.fold(image.min_insync_replicas(topic, key.1, config), usize::max);
+            in_isr >= min.min(replicas.len())
         })
     }
 

@@ -15,9 +15,11 @@ use crate::mutant;
 use crate::names::is_internal;
 use crate::remote::{RemoteSegment, TopicDirectory, UploadId};
 use crate::replica::{TieringRules, is_compacted, is_set};
+use crate::time::Wall;
 use crate::turn::Turn;
 use crate::wire::generated::alter_remote_logs_request::RemoteLogChange;
 use crate::wire::generated::create_topics_request::RestoredLog;
+use crate::wire::generated::remote_log_record::LateArrival;
 use crate::wire::generated::{
     AlterRemoteLogsRequest, AlterRemoteLogsResponse, RemoteLogRecord, RemoteTopicRecord,
 };
@@ -133,9 +135,28 @@ fn plan_change(
         decided_attempt: decided.attempt,
         base_offset: change.base_offset,
         segments: RemoteSegment::pack(segment.as_slice()),
+        late_arrivals: (segment.filter(|_| continues)).map_or_else(Vec::new, |it| {
+            late_arrivals(image, change.base_offset, it, change.arrival_ms)
+        }),
         ..RemoteLogRecord::default()
     };
     (decides || change.start_offset > log.start()).then_some(Record::RemoteLog(record))
+}
+
+/// Returns the row for records up to the end of `last` that arrived at `time_ms`. It is omitted if their timestamps say the same, as they
+/// usually do, so that ordinary objects take no more memory.
+fn late_arrivals(
+    image: &Image,
+    base_offset: i64,
+    last: RemoteSegment,
+    time_ms: i64,
+) -> Vec<LateArrival> {
+    let is_late = time_ms > last.max_timestamp.saturating_add(1_000) && image.has_safe_defaults();
+    Vec::from_iter(is_late.then_some(LateArrival {
+        base_offset,
+        end_offset: last.end,
+        time_ms,
+    }))
 }
 
 /// Checks the tiering configs that a topic is to have. Returns the record that enables or disables tiering, if they do either.
@@ -198,6 +219,7 @@ pub(super) fn plan_restore(
     tiering: Option<RemoteTopicRecord>,
     (source, logs): (&Str, &[RestoredLog]),
     partitions: i32,
+    now: Wall,
 ) -> Result<Vec<Record>, Reject> {
     let invalid = |why: &str| Reject::new(ErrorCode::InvalidRequest, why);
     let tiering =
@@ -247,6 +269,17 @@ pub(super) fn plan_restore(
             segments: RemoteSegment::pack(&segments),
             restored_end: offsets().last().unwrap_or(0),
             min_leader_epoch: last_epoch + 1,
+            late_arrivals: segments.last().map_or_else(Vec::new, |last| {
+                late_arrivals(
+                    image,
+                    log.base_offset,
+                    RemoteSegment {
+                        max_timestamp: 0,
+                        ..*last
+                    },
+                    now.0,
+                )
+            }),
             ..RemoteLogRecord::default()
         }));
     }

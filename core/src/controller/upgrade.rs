@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use super::Controller;
 use crate::command::{
     FEATURES, LATEST_METADATA_VERSION, METADATA_VERSION, MIN_METADATA_VERSION, Record,
+    SAFE_DEFAULTS_METADATA_VERSION,
 };
 use crate::ids::BrokerId;
 use crate::image::Image;
@@ -19,6 +20,14 @@ use crate::quorum::QuorumMember;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::{BrokerHeartbeatRequest, FeatureLevelRecord};
+
+/// What a node's last heartbeat has reported.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Supported {
+    epoch: i64,
+    max_level: i16,
+    is_min_isr_unset: bool,
+}
 
 impl Controller {
     /// Raises a level below [`MIN_METADATA_VERSION`], so that the active controller decides no request on such metadata.
@@ -33,7 +42,11 @@ impl Controller {
         if image.metadata_version() < LATEST_METADATA_VERSION {
             self.supported.insert(
                 BrokerId(request.broker_id),
-                (request.broker_epoch, request.max_metadata_version),
+                Supported {
+                    epoch: request.broker_epoch,
+                    max_level: request.max_metadata_version,
+                    is_min_isr_unset: request.is_min_isr_unset,
+                },
             );
         }
     }
@@ -49,10 +62,7 @@ impl Controller {
     ) -> Result<Record, String> {
         let (image, me) = (self.planned(turn.image), turn.me());
         let is_unknown = |member: &&QuorumMember| {
-            let supported = self
-                .supported
-                .get(&member.id)
-                .map_or(0, |(_, level)| *level);
+            let supported = self.supported.get(&member.id).map_or(0, |it| it.max_level);
             member.is_controller
                 && member.id != me
                 && !image.brokers.contains_key(&member.id)
@@ -66,10 +76,10 @@ impl Controller {
         }
         for (id, broker) in image.brokers.iter().filter(|(id, _)| **id != me) {
             let why = match self.supported.get(id) {
-                Some(&(epoch, supported)) if epoch == broker.epoch && supported < level => {
+                Some(it) if it.epoch == broker.epoch && it.max_level < level => {
                     "runs an older release: upgrade it first"
                 }
-                Some(&(epoch, _)) if epoch == broker.epoch => continue,
+                Some(it) if it.epoch == broker.epoch => continue,
                 _ if broker.fenced => {
                     "is down, so its release is unknown: start it, or unregister it"
                 }
@@ -79,7 +89,16 @@ impl Controller {
                 "cannot raise {METADATA_VERSION} to {level}, because broker {id} {why}"
             ));
         }
-        Ok(feature_level(METADATA_VERSION, level))
+        let is_unset = |id: &&BrokerId| match **id == me {
+            true => turn.config.is_broker && turn.config.is_min_isr_unset(),
+            false => self.supported[id].is_min_isr_unset,
+        };
+        let brokers = (image.brokers.keys()).filter(|_| level >= SAFE_DEFAULTS_METADATA_VERSION);
+        Ok(Record::FeatureLevel(FeatureLevelRecord {
+            name: Str::from_static(METADATA_VERSION),
+            level,
+            brokers_without_min_isr: brokers.filter(is_unset).map(|id| id.0).collect(),
+        }))
     }
 }
 

@@ -65,6 +65,8 @@ pub(crate) struct Effects {
     pub(crate) log: LogId,
     /// What the records are stamped with.
     pub(crate) wall: Wall,
+    /// The time by which state expires.
+    expiry_time: Wall,
     /// Offset of the first of the records.
     pub(crate) end: Offset,
     /// Bytes of a batch at most (`max.message.bytes` of the coordinator's topic).
@@ -92,6 +94,7 @@ impl Effects {
         Self {
             log,
             wall,
+            expiry_time: wall,
             end,
             max_bytes,
             records: Vec::new(),

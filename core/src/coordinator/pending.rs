@@ -173,7 +173,10 @@ mod tests {
         commit(&mut groups, 1, 5, 10);
         end(&mut groups, 1);
         commit(&mut groups, 1, 7, 20);
-        let config = Config::new(BrokerId(1), "h", 1);
+        let config = Config {
+            keeps_offsets: false,
+            ..Config::new(BrokerId(1), "h", 1)
+        };
         let later = &mut effects(8, 2 * config.offsets_retention_ms);
         groups.expire(&config, later);
         assert_eq!(offset(&groups), Some(10));

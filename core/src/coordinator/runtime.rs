@@ -292,11 +292,7 @@ impl<M: Machine> Coordinators<M> {
         epoch: Epoch,
         chunk: &Chunk,
     ) -> Result<(), Fault> {
-        let (Read { log, from, .. }, Some((segment, position))) = (&chunk.read, chunk.position)
-        else {
-            return Ok(());
-        };
-        let (log, from) = (*log, *from);
+        let Read { log, from, .. } = chunk.read;
         let coordinator = self.all.get_mut(&log);
         let Some(coordinator) = coordinator.filter(|one| one.loading.is_some()) else {
             return Ok(());
@@ -305,6 +301,13 @@ impl<M: Machine> Coordinators<M> {
             epoch, coordinator.epoch,
             "a coordinator is given what was read in another leader epoch"
         );
+        let Some((segment, position)) = chunk.position else {
+            // The log has changed while the read waited for a slot.
+            if replicas.get(log).is_some() {
+                self.load_from(turn, replicas, log, from);
+            }
+            return Ok(());
+        };
         let mut next = None;
         for batch in chunk.batches() {
             next = Some(batch.header().end_offset());
@@ -559,7 +562,10 @@ fn effects(turn: &Turn<'_>, replicas: &ReplicaTable, log: LogId) -> Effects {
     let max_bytes = partition.settings.max_message_bytes as usize;
     mutant!(GroupRecordOfAnySize => max_bytes = usize::MAX);
     let end = partition.log().map_or(0, Log::end);
-    Effects::new(log, turn.now.wall, end, max_bytes)
+    Effects {
+        expiry_time: turn.expiry_time(),
+        ..Effects::new(log, turn.write_time(), end, max_bytes)
+    }
 }
 
 /// Replies once everything that the logs hold now is committed.

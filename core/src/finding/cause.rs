@@ -8,6 +8,10 @@ named! {
         OffsetBeyondEnd = "offset_beyond_end": "the committed offset is beyond the log end",
         EpochNotReached = "epoch_not_reached": "the partition has not reached the committed leader epoch",
         OtherEpoch = "other_epoch": "the record before the committed offset has another leader epoch",
+        // What suspends a replica.
+        DiskFull = "disk_full": "the disk is full",
+        NoDescriptors = "no_descriptors": "the broker has too many open files",
+        FsyncStalled = "fsync_stalled": "an fsync has stalled",
         // What the data directory shows.
         BehindCommitPoint = "behind_commit_point": "the log ends before the offset that it had committed",
         SegmentGap = "segment_gap": "a segment does not continue the log",

@@ -6,10 +6,12 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::command::{KAFKA, METADATA_VERSION, Record, TRANSACTION_VERSION};
+use crate::command::{
+    KAFKA, METADATA_VERSION, Record, SAFE_DEFAULTS_METADATA_VERSION, TRANSACTION_VERSION,
+};
 use crate::controller::{
-    Changes, ConfigChange, Controller, Ruling, elect_preferred, plan_all_configs, plan_configs,
-    plan_partitions, unregistered,
+    Changes, ConfigChange, Controller, Ruling, elect_preferred, follow_default, plan_all_configs,
+    plan_configs, plan_partitions, unregistered,
 };
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::MutationQuota;
@@ -315,6 +317,20 @@ pub(crate) fn update_features(
                 match controller.plan_metadata_version(turn, level) {
                     Ok(record) => {
                         records.push(record);
+                        let (image, growing) = (
+                            controller.planned(turn.image),
+                            request.growing_topics.iter(),
+                        );
+                        for row in growing.filter(|_| level >= SAFE_DEFAULTS_METADATA_VERSION) {
+                            if let Some((name, topic)) = image.topic_by_id(row.topic_id) {
+                                records.extend(follow_default(
+                                    turn.config,
+                                    name,
+                                    topic,
+                                    row.replicas,
+                                ));
+                            }
+                        }
                         continue;
                     }
                     Err(why) => why,

@@ -11,6 +11,7 @@ use crate::coordinator::{Coordinators, Transactions};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::health;
+use crate::ids::BrokerId;
 use crate::image::{Described, ResourceType};
 use crate::protocol::Response;
 use crate::turn::Turn;
@@ -53,7 +54,7 @@ pub(crate) fn describe_configs(
                 let rows = configs.into_iter().filter(wanted);
                 result.configs = rows.map(|one| row(one, request)).collect();
                 if asked.resource_type == ResourceType::Broker as i8
-                    && !asked.resource_name.is_empty()
+                    && *asked.resource_name == *turn.me().to_string()
                 {
                     let reports = keys
                         .iter()
@@ -84,13 +85,22 @@ fn describe(
     let invalid = |why: &str| Reject::new(ErrorCode::InvalidRequest, why);
     match ResourceType::of(asked.resource_type) {
         Some(ResourceType::Topic) => match image.topics.get(name) {
-            Some(topic) => Ok(image.topic_configs(turn.config, &topic.configs)),
+            Some(topic) => {
+                let mut numbers = 0..topic.partitions.len() as i32;
+                let is_raised = numbers.all(|it| image.default_min_isr(turn.me(), topic, it) > 1);
+                Ok(image.topic_configs(turn.config, &topic.configs, is_raised))
+            }
             None => Err(Reject::new(ErrorCode::UnknownTopicOrPartition, "")),
         },
         Some(ResourceType::Broker) if !name.is_empty() => {
             let me = turn.me().to_string();
             if **name == *me {
                 return Ok(image.broker_configs(turn.config));
+            }
+            // Only a broker itself knows its file, but the metadata has what was set for it at run time.
+            let other = (name.parse().ok()).and_then(|id| image.brokers.get(&BrokerId(id)));
+            if other.is_some_and(|broker| broker.fenced) {
+                return Ok(image.own_configs(turn.config, ResourceType::Broker, name));
             }
             let why =
                 format!("Unexpected broker id, expected {me} or empty string, but received {name}");

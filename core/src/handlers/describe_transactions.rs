@@ -65,7 +65,9 @@ pub(crate) fn list_transactions(
     let is_wanted = |one: &Transaction| {
         let name = one.phase.name();
         let of_phase = request.state_filters.is_empty() || known.contains(name);
-        let lasts = one.started.map_or(-1, |began| turn.now.wall.0 - began.0);
+        let lasts = one
+            .started
+            .map_or(-1, |began| turn.write_time().0 - began.0);
         let of_producer = producers.is_empty() || producers.contains(&one.producer);
         of_phase && of_producer && (span < 0 || lasts > span)
     };

@@ -24,6 +24,7 @@ use crate::turn::{Coverage, Park, Parked, RemoteReads, Turn, Watch, Watched};
 use crate::wire::Records;
 use crate::wire::generated::FetchRequest;
 use crate::wire::generated::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_response::SegmentArrival;
 use crate::wire::generated::fetch_response::{EpochEndOffset, PartitionData};
 use planner::{plan_for_consumer, plan_for_follower};
 use racks::RackConsumer;
@@ -37,6 +38,9 @@ const MAX_SMALL_FETCH: usize = 256;
 
 /// A large fetch does not wait if this many partitions are watched already. Each takes about 300 bytes.
 const MAX_WATCHES: usize = 500_000;
+
+/// A follower's fetch continues into further segments only while its response has fewer plans. Each needs a file descriptor.
+const MAX_PLANS: usize = 1_024;
 
 /// The longest that a fetch waits, whatever it says. Clients wait for half a second, and it is not noticed before its end that one has gone which has
 /// said more meanwhile.
@@ -68,6 +72,10 @@ impl Ready {
     fn send(self, turn: &mut Turn<'_>, replicas: &ReplicaTable, id: ReqId) {
         self.remote.on_response(turn, replicas);
         turn.reply_to_consumer(id, self.reply, self.coverage);
+    }
+
+    fn watch(&mut self, log: LogId, place: (usize, usize), bytes: u64) {
+        self.logs.push(Watch { log, place, bytes });
     }
 
     /// True if a fetch that wants so many bytes is answered with it at once.
@@ -161,7 +169,6 @@ fn follow(
         }
         if !replicas
             .leading_mut()
-            .0
             .sessions_mut()
             .on_request(id.conn, follower, &request)
         {
@@ -176,11 +183,7 @@ fn follow(
     if !tell_follower(turn, replicas, id, version, &request, !waits) {
         request.topics.clear();
         await_more(turn, id, version, request, Vec::new());
-        if let Some(until) = replicas
-            .leading()
-            .throttle()
-            .paused_until(follower, turn.now.mono)
-        {
+        if let Some(until) = replicas.leading().throttle().paused_until(turn.now.mono) {
             turn.timers.hasten(TimerId::Park(id), until);
         }
     }
@@ -196,9 +199,9 @@ fn tell_follower(
     request: &FetchRequest,
     has_waited: bool,
 ) -> bool {
-    replicas.leading_mut().0.sessions_mut().rotate(id.conn);
-    let (mut ready, throttled) = plan_for_follower(turn, replicas, id.conn, version, request);
-    let (leading, table) = replicas.leading_mut();
+    replicas.leading_mut().sessions_mut().rotate(id.conn);
+    let mut ready = plan_for_follower(turn, replicas, id.conn, version, request);
+    let leading = replicas.leading_mut();
     let has_new_hw = leading
         .sessions_mut()
         .remove_unchanged(id.conn, &mut ready.reply.response);
@@ -209,7 +212,6 @@ fn tell_follower(
         leading
             .sessions_mut()
             .on_response(id.conn, &ready.reply.response);
-        throttled.charge(turn, table, leading.throttle_mut(), request, &ready);
         turn.reply_fetch(id, ready.reply);
     }
     tells
@@ -334,6 +336,12 @@ fn ready_one(
         data.current_leader.leader_epoch = leader.epoch;
     }
     let limit = found.and_then(|partition| readable(partition, asked, reader, nearby));
+    if let (Ok(partition), Err(ErrorCode::OffsetNotAvailable)) = (found, limit) {
+        // The error is sent only if the wait ends first. Not every client retries a Fetch after OFFSET_NOT_AVAILABLE.
+        data.error_code = ErrorCode::NotLeaderOrFollower.code();
+        ready.watch(partition.id, place, 0);
+        return data;
+    }
     if let Err(code) = limit {
         data.error_code = code.code();
         ready.urgent = true;
@@ -383,11 +391,7 @@ fn ready_one(
     } else {
         bytes_for(log, asked, limit)
     };
-    ready.logs.push(Watch {
-        log: partition.id,
-        place,
-        bytes,
-    });
+    ready.watch(partition.id, place, bytes);
     if is_remote {
         remote.fill(partition, (asked, limit, reader), &mut data, ready);
         return data;
@@ -422,14 +426,30 @@ fn ready_one(
         return data;
     };
     plan.at_least_one &= ready.remote.admit_any_size(partition, log, plan.from);
+    if reader.is_follower() && log.superseded_removed_to() > plan.from.max(log.start()) {
+        data.compacted_to = log.superseded_removed_to();
+    }
     ready.bytes += bytes;
-    // A response has records of only one segment of a partition, so new records could not add to it.
+    // A consumer's response has records of only one segment of a partition, so new records could not add to it.
     ready.urgent |= log.segments.spans_several(asked.fetch_offset, limit);
     data.records = Some(Records::External {
         token: ready.reply.plans.len() as u32,
         len: 0,
     });
+    let most =
+        MAX_PLANS.saturating_sub(ready.reply.plans.len()) * usize::from(reader.is_follower());
+    let continuations = log.continuations(&plan).take(most);
+    let first = ready.reply.plans.len();
     ready.reply.plans.push(ReadPlan { unlisted, ..plan });
+    ready.reply.plans.extend(continuations);
+    if reader.is_follower() {
+        let segments =
+            (ready.reply.plans[first..].iter()).filter_map(|it| log.segments.get(it.segment));
+        data.arrivals = Vec::from_iter(segments.map(|it| SegmentArrival {
+            end_offset: it.end,
+            time_ms: it.arrival.0,
+        }));
+    }
     data
 }
 
@@ -519,6 +539,10 @@ fn readable(
         && is_tail_unverifiable(leader, log, follower, asked)
     {
         return Err(out_of_range);
+    }
+    // A consumer that reads to the end would stop early.
+    if !reader.is_follower() && partition.is_end_unknown() && !has_diverged {
+        return Err(ErrorCode::OffsetNotAvailable);
     }
     Ok(end)
 }

@@ -31,7 +31,8 @@ impl ReplicationFactor {
 /// Returns the request that creates the internal topic `name`, or `None` if it is not one.
 pub(super) fn internal_topic(turn: &mut Turn<'_>, name: &Str) -> Option<CreatableTopic> {
     let config = turn.config;
-    let replication_factor = config.internal_factor(name)?.decide(turn);
+    let factor = config.internal_factor(name)?;
+    let replication_factor = factor.decide(turn);
     let brokers = usable_brokers(turn.image);
     if brokers < replication_factor as usize {
         let topic = name.clone();
@@ -56,11 +57,21 @@ pub(super) fn internal_topic(turn: &mut Turn<'_>, name: &Str) -> Option<Creatabl
             .wanted_transactions_min_isr
             .min(replication_factor.into())
             .max(config.transactions_min_insync_replicas);
-        configs.extend([
-            setting("compression.type", Str::from_static("uncompressed")),
-            number("min.insync.replicas", min_isr.unsigned_abs()),
-            setting("unclean.leader.election.enable", Str::from_static("false")),
-        ]);
+        configs.push(setting(
+            "compression.type",
+            Str::from_static("uncompressed"),
+        ));
+        // A lowered value would outlast the addition of replicas, whereas the default rises with them.
+        if min_isr > 1
+            || min_isr == config.wanted_transactions_min_isr
+            || !turn.image.has_safe_defaults()
+        {
+            configs.push(number("min.insync.replicas", min_isr.unsigned_abs()));
+        }
+        configs.push(setting(
+            "unclean.leader.election.enable",
+            Str::from_static("false"),
+        ));
         (
             config.transactions_partitions,
             config.transactions_segment_bytes,
@@ -71,6 +82,7 @@ pub(super) fn internal_topic(turn: &mut Turn<'_>, name: &Str) -> Option<Creatabl
         name: name.clone(),
         num_partitions,
         replication_factor,
+        wanted_replicas: factor.wanted,
         configs,
         ..CreatableTopic::default()
     })

@@ -158,10 +158,7 @@ fn find(
     }
     let (leader, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
     check_epoch(asked.current_leader_epoch, leader.epoch)?;
-    let is_end_unknown =
-        replica == -1 && asked.timestamp != EARLIEST && partition.hw() < leader.start;
-    mutant!(R24EndBeforeKnown => is_end_unknown = false);
-    if is_end_unknown {
+    if replica == -1 && asked.timestamp != EARLIEST && partition.is_end_unknown() {
         // A new leader does not know yet how far the one before it told consumers that the log goes (KIP-207).
         return Err(if version >= TELLS_NOT_AVAILABLE {
             ErrorCode::OffsetNotAvailable

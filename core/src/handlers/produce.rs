@@ -49,7 +49,12 @@ pub(crate) fn produce(
     let Some(request) = admitted(turn, replicas, asked, request) else {
         return;
     };
-    let acks = Acks::parse(request.acks);
+    let waits_for_isr = turn.config.acks_one_waits_for_isr && turn.image.has_safe_defaults();
+    let acks = Acks::parse(if request.acks == 1 && waits_for_isr {
+        -1
+    } else {
+        request.acks
+    });
     let is_named = request.transactional_id.is_some();
     let who = is_named.then(|| writer(&request)).flatten();
     let mut slots = Vec::new();

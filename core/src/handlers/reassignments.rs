@@ -4,7 +4,8 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
-use crate::controller::{Changes, Controller, Ruling};
+use crate::command::Record;
+use crate::controller::{Changes, Controller, Ruling, wanted_replicas};
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
 use crate::image::Image;
@@ -30,6 +31,11 @@ pub(crate) fn alter_partition_reassignments(
     let mut response = request.unanswered(0);
     let image = controller.planned(turn.image);
     let (mut changes, mut seen) = (Changes::new(false), BTreeSet::new());
+    let fixed = request
+        .fixed_topics
+        .iter()
+        .filter_map(|name| image.topics.get(name));
+    let mut fixed = BTreeSet::from_iter(fixed.map(|topic| topic.id));
     for (topic, rows) in request.topics.iter().zip(&mut response.responses) {
         for (partition, row) in topic.partitions.iter().zip(&mut rows.partitions) {
             (row.error_code, row.error_message) = changes.plan(|| {
@@ -41,19 +47,33 @@ pub(crate) fn alter_partition_reassignments(
                         "the partition appears more than once in the request",
                     ));
                 }
-                let Some(target) = &partition.replicas else {
-                    return controller.plan_cancellation((image, turn.config), key);
-                };
-                controller.plan_reassignment(
-                    (image, turn.config),
-                    key,
-                    target,
-                    request.allow_replication_factor_change,
-                )
+                let records = match &partition.replicas {
+                    None => controller.plan_cancellation((image, turn.config), key),
+                    Some(target) => controller.plan_reassignment(
+                        (image, turn.config),
+                        key,
+                        target,
+                        request.allow_replication_factor_change,
+                    ),
+                }?;
+                let present = image.target_replication_factor(&image.topics[&topic.name], key.1);
+                if matches!(records.first(), Some(Record::Reassignment(it)) if it.target.len() != present) {
+                    fixed.insert(key.0);
+                }
+                Ok(records)
             });
         }
     }
-    (response, controller.maybe_propose(turn, changes.records()))
+    // The controller must not undo an operator's choice of the number of replicas.
+    let ended = fixed
+        .into_iter()
+        .filter(|id| image.wanted_replicas(*id).is_some());
+    let records = Vec::from_iter(
+        ended
+            .map(|id| wanted_replicas(id, 0))
+            .chain(changes.records()),
+    );
+    (response, controller.maybe_propose(turn, records))
 }
 
 fn find(image: &Image, name: &Str, number: i32) -> Result<(Uuid, i32), Reject> {

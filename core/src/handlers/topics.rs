@@ -8,6 +8,7 @@ use crate::controller::{Changes, Controller, NewTopic, Ruling, plan_removal, pla
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::MutationQuota;
 use crate::handlers::once::{once, refuse_repeated_topic, repeated};
+use crate::image::DEFAULT_REPLICAS;
 use crate::protocol::{Asked, Decided};
 use crate::turn::{Call, Then, Turn, Until};
 use crate::wire::generated::create_topics_request::CreatableTopic;
@@ -51,7 +52,12 @@ pub(crate) fn create_topics(
             Ok(planned.records)
         });
         response.topics.push(if code == 0 {
-            row.configs = Some(configs(turn, topic, request.topics.len() <= TOLD_ALL));
+            row.configs = Some(configs(
+                turn,
+                topic,
+                request.topics.len() <= TOLD_ALL,
+                row.replication_factor,
+            ));
             row
         } else {
             CreatableTopicResult {
@@ -215,6 +221,7 @@ fn new_topic(topic: &CreatableTopic) -> NewTopic {
         name: topic.name.detach(),
         partitions: topic.num_partitions,
         replication_factor: topic.replication_factor,
+        wanted_replicas: topic.wanted_replicas,
         assignments,
         restore: (!topic.restore_source.is_empty())
             .then(|| (topic.restore_source.clone(), topic.restored_logs.clone())),
@@ -227,12 +234,23 @@ fn new_topic(topic: &CreatableTopic) -> NewTopic {
 }
 
 /// What holds for a new topic (KIP-525): all of it, or what was set.
-fn configs(turn: &Turn<'_>, topic: &CreatableTopic, all: bool) -> Vec<CreatableTopicConfigs> {
+fn configs(
+    turn: &Turn<'_>,
+    topic: &CreatableTopic,
+    all: bool,
+    factor: i16,
+) -> Vec<CreatableTopicConfigs> {
     let set = topic.configs.iter();
     let set: BTreeMap<Str, Str> = set
         .filter_map(|row| Some((row.name.detach(), row.value.as_ref()?.detach())))
         .collect();
-    let held = turn.image.topic_configs(turn.config, &set).into_iter();
+    let is_raised = factor >= DEFAULT_REPLICAS
+        && turn.image.has_safe_defaults()
+        && turn.config.is_min_isr_unset();
+    let held = turn
+        .image
+        .topic_configs(turn.config, &set, is_raised)
+        .into_iter();
     let told = held.filter(|one| all || set.contains_key(&one.name));
     told.map(|one| CreatableTopicConfigs {
         config_source: one.source() as i8,

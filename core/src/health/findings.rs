@@ -7,10 +7,12 @@ use alloc::vec::Vec;
 
 use super::{copies, lost_replicas, short_internal_topics};
 use crate::config::Config;
-use crate::finding::{Finding, Kind};
+use crate::error::Lack;
+use crate::finding::{Cause, Finding, Kind};
 use crate::image::Image;
+use crate::quorum::QuorumMember;
 use crate::replica::{Partition, Replicas, State, Tiering};
-use crate::turn::{Evidence, Turn};
+use crate::turn::{Clocks, Evidence, Turn, is_alone};
 
 /// The state in which a node has findings.
 #[derive(Clone, Copy)]
@@ -18,6 +20,8 @@ pub(crate) struct Findings<'a> {
     pub(crate) image: &'a Image,
     pub(crate) config: &'a Config,
     pub(crate) evidence: &'a Evidence,
+    pub(crate) clocks: &'a Clocks,
+    pub(crate) members: &'a [QuorumMember],
     pub(crate) replicas: &'a Replicas,
 }
 
@@ -27,6 +31,8 @@ impl<'a> Findings<'a> {
             image: turn.image,
             config: turn.config,
             evidence: turn.evidence,
+            clocks: turn.clocks,
+            members: turn.members,
             replicas,
         }
     }
@@ -37,11 +43,14 @@ impl<'a> Findings<'a> {
             image,
             config,
             evidence,
+            clocks,
+            members,
             replicas,
         } = self;
         let (table, tiering, me) = (replicas.table(), replicas.tiering(), config.broker);
         let (own, relayed) = (&evidence.own, &evidence.relayed);
         let of_me = |applies: bool| nodes(kind, applies.then_some(me.0));
+        let is_alone = is_alone(me, members, image);
         match kind {
             Kind::WentBack => {
                 let others = own.went_back.iter().chain(&relayed.went_back).copied();
@@ -52,6 +61,8 @@ impl<'a> Findings<'a> {
                 evidence.later_metadata_nodes(image, me).map(|id| id.0),
             ),
             Kind::ForeignNode => nodes(kind, own.foreign.iter().chain(&relayed.foreign).copied()),
+            Kind::WrongClock => nodes(kind, clocks.wrong(is_alone).iter().copied()),
+            Kind::DelayedRetention => of_me(config.is_broker && clocks.is_expiry_delayed(is_alone)),
             Kind::RolledBack => evidence.losses.clone(),
             Kind::UnrecoveredCopy | Kind::Quarantined => (evidence.copies.iter())
                 .filter(|copy| kind == Kind::Quarantined || copies::is_unrecovered(image, copy))
@@ -62,6 +73,7 @@ impl<'a> Findings<'a> {
                 let is_failed = |one: &&Partition| matches!(one.state(), State::Failed(_));
                 partitions(kind, replicas.offline().filter(is_failed))
             }
+            Kind::SuspendedReplica => replicas.offline().filter_map(suspension).collect(),
             Kind::LostReplica => partitions(kind, lost_replicas(image, replicas)),
             Kind::ShortInternalTopic => named(kind, short_internal_topics(image, config)),
             Kind::LostObject => partitions(kind, Tiering::with_lost_objects(table, image)),
@@ -84,6 +96,15 @@ impl<'a> Findings<'a> {
             }
         }
     }
+}
+
+fn suspension(replica: &Partition) -> Option<Finding> {
+    let cause = match replica.suspension()? {
+        Lack::Room => Cause::DiskFull,
+        Lack::Descriptors => Cause::NoDescriptors,
+        Lack::Sync => Cause::FsyncStalled,
+    };
+    Some(Finding::new(Kind::SuspendedReplica, replica.folder()).because(cause))
 }
 
 fn named(kind: Kind, subjects: impl IntoIterator<Item = impl ToString>) -> Vec<Finding> {

@@ -50,7 +50,7 @@ pub(crate) fn lost_replicas<'a>(
     image: &'a Image,
     replicas: &'a Replicas,
 ) -> impl Iterator<Item = &'a Partition> + 'a {
-    replicas.iter().filter(|replica| {
+    replicas.table().iter().filter(|replica| {
         let placed = image.partition(replica.topic_id, replica.number);
         placed.is_some_and(PartitionImage::has_restarted_empty)
     })
@@ -118,11 +118,17 @@ pub(crate) fn defaults(image: &Image, config: &Config) -> Vec<(&'static str, Str
         ),
         (
             "min.insync.replicas",
-            image.min_insync_replicas(&topic, config).to_string(),
+            match image.min_insync_replicas(&topic, 0, config) {
+                1 if config.is_min_isr_unset() => "unset".into(),
+                min => min.to_string(),
+            },
         ),
         (
             "offsets.retention.minutes",
-            (config.offsets_retention_ms / 60_000).to_string(),
+            match config.keeps_offsets {
+                true => "unset".into(),
+                false => (config.offsets_retention_ms / 60_000).to_string(),
+            },
         ),
     ]);
     let factors = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(|name| config.internal_factor(&name));

@@ -111,10 +111,7 @@ impl Image {
     /// Returns the highest `min.insync.replicas` above 1 in the files of the other brokers, if this node's file does not set it.
     /// Otherwise a broker that is added without the key would acknowledge records with fewer copies than the rest.
     pub(crate) fn inherited_min_isr(&self, config: &Config) -> Option<i32> {
-        if config.min_insync_replicas != 1
-            || self.eligible.static_min_isr.is_empty()
-            || !config.inherits_min_isr
-        {
+        if !config.is_min_isr_unset() {
             return None;
         }
         let others = self
@@ -138,7 +135,7 @@ impl Image {
                 .and_then(|value| value.parse().ok());
             let min = dynamic
                 .or_else(|| self.eligible.static_min_isr.get(id).copied())
-                .unwrap_or(1);
+                .unwrap_or_else(|| self.default_min_isr(*id, topic, number));
             partition.isr.len() < min.max(1) as usize
         };
         partition.isr.len() < self.replication_factor(topic, number)
@@ -187,6 +184,7 @@ impl Image {
             Logs::Intact => self.eligible.clean_starts.insert(broker),
             _ => self.eligible.clean_starts.remove(&broker),
         };
+        self.set_static_min_isr(broker, static_min_isr);
         match static_min_isr {
             ..=1 => self.eligible.static_min_isr.remove(&broker),
             min => self.eligible.static_min_isr.insert(broker, min),

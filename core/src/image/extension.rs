@@ -7,6 +7,7 @@ use super::ElectedEnd;
 use super::bookmarks::Bookmark;
 use super::lineage::{FormerLog, Lineage, Recovering};
 use super::recovery_point::RecoveryPoint;
+use super::replication::Replication;
 use super::state::Image;
 use crate::ids::{BrokerId, MetaIndex};
 use crate::wire::Str;
@@ -14,7 +15,7 @@ use crate::wire::generated::ImageExtension;
 use crate::wire::generated::image_extension::{
     ExtensionBookmark, ExtensionCommand, ExtensionElectedEnd, ExtensionFormerCommand,
     ExtensionFormerLog, ExtensionInherited, ExtensionLastKnownElr, ExtensionLostDirectory,
-    ExtensionRecovering,
+    ExtensionNeverInSync, ExtensionRecovering, ExtensionWantedReplicas,
 };
 
 impl Image {
@@ -83,6 +84,18 @@ impl Image {
             extension.former_configs_crc = point.configs_crc as i32;
             extension.former_cluster_id = point.cluster_id;
             extension.former_index = point.index.0 as i64;
+        }
+        let replication = &self.replication;
+        for (&topic_id, &replicas) in &replication.wanted {
+            (extension.wanted_replicas).push(ExtensionWantedReplicas { topic_id, replicas });
+        }
+        extension.brokers_without_min_isr =
+            replication.unset_min_isr.iter().map(|id| id.0).collect();
+        for &(topic_id, partition) in &replication.never_in_sync {
+            (extension.never_in_sync).push(ExtensionNeverInSync {
+                topic_id,
+                partition,
+            });
         }
         extension
     }
@@ -164,6 +177,22 @@ impl Image {
             let replicas = row.replicas.iter().copied().map(BrokerId).collect();
             (self.eligible.last_known).insert((row.topic_id, row.partition), replicas);
         }
+        let (wanted, never_in_sync) = (
+            extension.wanted_replicas.iter(),
+            extension.never_in_sync.iter(),
+        );
+        self.replication = Replication {
+            wanted: wanted.map(|row| (row.topic_id, row.replicas)).collect(),
+            unset_min_isr: (extension
+                .brokers_without_min_isr
+                .iter()
+                .copied()
+                .map(BrokerId))
+            .collect(),
+            never_in_sync: never_in_sync
+                .map(|row| (row.topic_id, row.partition))
+                .collect(),
+        };
         for row in &extension.inherited {
             let key = (row.topic_id, row.partition);
             self.remote.inherit(key, row.before_epoch, row.cluster_id);

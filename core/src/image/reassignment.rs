@@ -60,13 +60,14 @@ impl Image {
         )
     }
 
-    /// Returns a topic's `min.insync.replicas`, which may exceed its replication factor.
-    pub(crate) fn min_insync_replicas(&self, topic: &Topic, config: &Config) -> usize {
+    /// Returns a partition's `min.insync.replicas`, which may exceed its replication factor.
+    pub(crate) fn min_insync_replicas(&self, topic: &Topic, number: i32, config: &Config) -> usize {
         let value = self.dynamic(config.broker, &topic.configs, "min.insync.replicas");
+        let default = || self.default_min_isr(config.broker, topic, number);
         value
             .and_then(|value| value.parse().ok())
             .or_else(|| self.inherited_min_isr(config))
-            .unwrap_or(config.min_insync_replicas)
+            .unwrap_or_else(|| config.min_insync_replicas.max(default()))
             .max(1) as usize
     }
 

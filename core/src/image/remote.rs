@@ -13,6 +13,7 @@ use crate::ids::{Epoch, MetaIndex, Offset};
 use crate::mutant;
 use crate::remote::segment::{RemoteSegment, UploadId};
 use crate::remote::{ObjectName, RemoteObject, TopicDirectory};
+use crate::wire::generated::remote_log_record::LateArrival;
 use crate::wire::generated::{RemoteLogRecord, RemoteTopicRecord};
 use crate::wire::{Str, Uuid};
 
@@ -35,6 +36,8 @@ pub struct RemoteLog {
     restored_end: Offset,
     /// The uploads before each leader epoch are in the directory of a cluster that this one was recovered from. Oldest first.
     inherited: Vec<(Epoch, Uuid)>,
+    /// The ranges whose records arrived long after their timestamps, in order.
+    late_arrivals: Vec<LateArrival>,
 }
 
 static EMPTY: RemoteLog = RemoteLog {
@@ -48,6 +51,7 @@ static EMPTY: RemoteLog = RemoteLog {
     },
     restored_end: 0,
     inherited: Vec::new(),
+    late_arrivals: Vec::new(),
 };
 
 impl RemoteLog {
@@ -69,6 +73,15 @@ impl RemoteLog {
     /// Returns the bytes of all segments.
     pub fn size(&self) -> u64 {
         self.size
+    }
+
+    /// Returns when a segment's records arrived, if that was after their timestamps.
+    pub(crate) fn late_arrival(&self, segment: &RemoteSegment) -> Option<i64> {
+        let at = (self.late_arrivals).partition_point(|it| it.end_offset < segment.end);
+        let range = (self.late_arrivals.get(at)).filter(|it| it.base_offset < segment.end)?;
+        (0..range.time_ms)
+            .contains(&segment.max_timestamp)
+            .then_some(range.time_ms)
     }
 
     pub(crate) fn decided(&self) -> UploadId {
@@ -197,6 +210,8 @@ impl RemoteLog {
             self.size -= u64::from(segment.size);
         }
         self.segments.shrink_to_fit();
+        self.late_arrivals.extend_from_slice(&record.late_arrivals);
+        self.late_arrivals.retain(|it| it.end_offset > self.start);
         if self.segments.is_empty() {
             self.base = 0;
         }
@@ -333,6 +348,7 @@ impl RemoteTopics {
                     segments: RemoteSegment::pack(&log.segments),
                     restored_end: log.restored_end,
                     min_leader_epoch: 0,
+                    late_arrivals: log.late_arrivals.clone(),
                 });
             [Record::RemoteTopic(head)]
                 .into_iter()

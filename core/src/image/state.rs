@@ -9,6 +9,7 @@ use super::eligible::{Eligible, Logs};
 use super::lineage::Lineage;
 use super::reassignment::Reassignment;
 use super::remote::RemoteTopics;
+use super::replication::Replication;
 use crate::command::{Command, RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, MetaIndex, ProposalId};
@@ -115,6 +116,7 @@ pub struct Image {
     /// The partitions that are being reassigned, by topic id and number.
     pub(super) reassignments: BTreeMap<(Uuid, i32), Reassignment>,
     pub(super) eligible: Eligible,
+    pub(super) replication: Replication,
     pub(super) remote: RemoteTopics,
     pub(super) lineage: Lineage,
     /// The latest proposal of each broker that was applied: a repeat is void.
@@ -146,6 +148,8 @@ pub struct Delta {
     pub remote_logs: BTreeSet<(Uuid, i32)>,
     /// A topic's remote logs were dropped, so its objects can be deleted.
     pub has_dropped_remote_logs: bool,
+    /// The number of replicas that a topic is to reach has changed.
+    pub has_wanted_replicas: bool,
     /// Producer ids that a broker was given: first and end.
     pub producer_ids: Vec<(BrokerId, i64, i64)>,
 }
@@ -212,8 +216,13 @@ impl Image {
                 self.apply_bookmark(BrokerId(record.broker_id), MetaIndex(record.index as u64))
             }
             Record::FeatureLevel(record) => {
+                let had_safe_defaults = self.has_safe_defaults();
                 self.features.insert(record.name.detach(), record.level);
+                if self.has_safe_defaults() && !had_safe_defaults {
+                    self.start_safe_defaults(&record.brokers_without_min_isr, delta);
+                }
             }
+            Record::WantedReplicas(record) => self.apply_wanted_replicas(record, delta),
             Record::Broker(record) => {
                 let logs = match (record.clean_start, record.old_copy) {
                     (_, true) => Logs::Lost,
@@ -256,11 +265,18 @@ impl Image {
                 self.apply_change(record, delta);
             }
             Record::Reassignment(record) => {
+                let key = (record.topic_id, record.partition);
+                let was_replicated = self.is_replicated(key);
                 self.apply_reassignment(record, delta);
-                self.update_eligible((record.topic_id, record.partition), &[], false);
+                self.update_default_min_isr(key, was_replicated);
+                self.update_eligible(key, &[], false);
+                if record.done {
+                    self.prune_wanted_replicas(key.0);
+                }
             }
             Record::RemoveTopic(record) => {
                 delta.has_dropped_remote_logs |= self.remote.remove(record.topic_id);
+                self.forget_replication(record.topic_id);
                 self.reassignments
                     .retain(|(topic, _), _| *topic != record.topic_id);
                 Arc::make_mut(&mut self.lineage.elected_ends)
@@ -381,6 +397,7 @@ impl Image {
             unclean_epoch: 0,
             last_in_sync: None,
         });
+        self.update_default_min_isr((record.topic_id, record.partition), false);
         delta.partitions.insert((record.topic_id, record.partition));
     }
 
@@ -419,6 +436,7 @@ impl Image {
         }
         partition.partition_epoch += 1;
         if let Some(before) = isr_before {
+            self.update_default_min_isr((record.topic_id, record.partition), true);
             self.update_eligible((record.topic_id, record.partition), &before, record.unclean);
         } else {
             self.prune_last_known((record.topic_id, record.partition));

@@ -27,6 +27,7 @@ pub(super) fn in_vain(node: &Node) -> Result<(), String> {
     node.check_share_fetches()?;
     timers_have_reasons(node)?;
     syncs_are_watched(node)?;
+    replication_waits_end(node)?;
     offline_logs_are_out_of_use(node)
 }
 
@@ -215,6 +216,27 @@ fn syncs_are_watched(node: &Node) -> Result<(), String> {
         )),
         None => Ok(()),
     }
+}
+
+/// A timer ends each hold of a high watermark, and each wait of a follower's Fetch for its disk or a throttle.
+fn replication_waits_end(node: &Node) -> Result<(), String> {
+    let wakes = |timer| matches!(timer, TimerId::Backpressure | TimerId::Fetch(_));
+    if node.replicas().is_fetch_waiting() && !node.armed().any(wakes) {
+        return Err("a follower waits to fetch, without a timer".into());
+    }
+    for partition in node.partitions() {
+        let mut joining = partition
+            .leading()
+            .into_iter()
+            .flat_map(|(leader, _)| leader.joining());
+        if let Some(id) = joining.find(|id| node.due(&TimerId::Join(partition.id, *id)).is_none()) {
+            let folder = partition.folder();
+            return Err(format!(
+                "{folder}: broker {id} is joining without a timeout"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// The controller is told of no log that can be used: others would lead for no reason.

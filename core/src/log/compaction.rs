@@ -73,7 +73,72 @@ impl Compaction {
     }
 }
 
+/// What a log knows about its superseded records, besides [`Log::compacted`]. The default knows nothing.
+///
+/// No record below `copied_end` is superseded by a record of the partition below `source_compacted`. That includes records which this log
+/// has yet to copy, and tombstones which it will never receive. `copied_end <= Log::end`.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub struct CompactionHistory {
+    /// The end of the records that were copied from leaders which reported how far they were compacted.
+    pub copied_end: Offset,
+    /// The lowest [`Log::superseded_removed_to`] of those leaders.
+    pub source_compacted: Offset,
+    /// A compaction could not decode a batch, which may therefore have superseded records below [`Log::compacted`].
+    pub has_undecoded: bool,
+}
+
+impl CompactionHistory {
+    /// Returns what is known about the log's records below `end`.
+    #[must_use]
+    pub(crate) fn below(self, end: Offset) -> Self {
+        let copied_end = self.copied_end.min(end);
+        Self { copied_end, ..self }
+    }
+}
+
 impl Log {
+    /// Returns what the log knows about its superseded records.
+    pub fn compaction_history(&self) -> CompactionHistory {
+        self.history
+    }
+
+    /// Returns the log with the history that recovery has found.
+    pub(crate) fn with_compaction_history(self, history: CompactionHistory) -> Self {
+        let history = history.below(self.end);
+        Self { history, ..self }
+    }
+
+    /// Returns an offset such that no record of this log is superseded by a record below that offset. A leader reports it to followers.
+    pub fn superseded_removed_to(&self) -> Offset {
+        let history = self.history;
+        let inherited = history.source_compacted.min(history.copied_end);
+        if history.has_undecoded {
+            return inherited;
+        }
+        inherited.max(self.compacted)
+    }
+
+    /// Records that the batch at `base`, the log's last, came from a leader with this [`Self::superseded_removed_to`].
+    pub(crate) fn on_copied(&mut self, base: Offset, source_compacted: Option<Offset>) {
+        // A record is superseded only by later ones, so a lower offset says nothing about this batch.
+        let Some(compacted) = source_compacted.filter(|compacted| *compacted > base) else {
+            return;
+        };
+        let is_first = base == self.oldest();
+        let history = &mut self.history;
+        if is_first {
+            (history.copied_end, history.source_compacted) = (self.end, compacted);
+        } else if history.copied_end == base && history.source_compacted > base {
+            history.copied_end = self.end;
+            history.source_compacted = history.source_compacted.min(compacted);
+        }
+    }
+
+    /// Records that a compaction could not decode a batch.
+    pub(crate) fn on_undecoded(&mut self) {
+        self.history.has_undecoded = true;
+    }
+
     /// Below this offset no key occurs twice.
     pub fn compacted(&self) -> Offset {
         self.compacted

@@ -1,6 +1,7 @@
 //! A partition's log, without its bytes: ends and marks, the segment table, leader epochs and producer
 //! state. Who leads is none of its business.
 
+mod arrival;
 mod compaction;
 mod epochs;
 mod offset_index;
@@ -19,7 +20,8 @@ use crate::ids::{Epoch, Gen, Offset, SegmentId};
 use crate::mutant;
 use crate::records::{Batch, Header, Marker};
 
-pub use compaction::{Compaction, Rules, Source};
+pub use arrival::Arrival;
+pub use compaction::{Compaction, CompactionHistory, Rules, Source};
 pub use epochs::Epochs;
 pub use offset_index::OffsetIndex;
 pub(crate) use outcomes::Outcomes;
@@ -31,7 +33,7 @@ pub use segments::{Placement, Roll, Segments};
 pub use transactions::{Aborted, PassOver, Transactions, ending_within};
 pub use txn_index::txn_index;
 
-pub use crate::read_plan::{IndexPiece, ReadPlan, Unlisted};
+pub use crate::read_plan::{IndexPiece, ReadPlan, Unlisted, plans_of};
 
 /// The state of a log. `start <= flushed <= written <= end` at all times.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -42,6 +44,7 @@ pub struct Log {
     end: Offset,
     generation: Gen,
     compacted: Offset,
+    history: CompactionHistory,
     /// The latest [`SegmentId::revision`] that was given out.
     revision: u32,
     /// The revision of the latest compaction that is of no use any more: some of what it was to replace stays.
@@ -70,6 +73,7 @@ impl Log {
         let revisions = segments.iter().map(|segment| segment.revision);
         Self {
             compacted: start,
+            history: CompactionHistory::default(),
             revision: revisions.max().unwrap_or(0),
             spoiled: 0,
             start,
@@ -213,9 +217,13 @@ impl Log {
 
     /// Forgets producers that have been idle for `expiration`. `elapsed` is the time since the last call.
     pub(crate) fn expire_producers(&mut self, elapsed: Duration, expiration: Duration) {
-        let transactions = &self.transactions;
         self.producers
-            .expire(elapsed, expiration, |id| transactions.is_open(id));
+            .expire(elapsed, expiration, &self.transactions);
+    }
+
+    /// See [`Producers::forget_history`].
+    pub(crate) fn forget_old_producers(&mut self, now: crate::time::Wall) {
+        self.producers.forget_history(now, &self.transactions);
     }
 
     /// Of the first sealed segment below `safe` that has aborted transactions and no index for them: its name, and these.
@@ -302,11 +310,39 @@ impl Log {
             max_bytes,
             at_least_one: true,
             skips_holes: false,
+            continues: false,
+            is_throttled: false,
             unlisted: Unlisted::default(),
         })
     }
 
-    /// The same for a consumer, who gets gaps where the log has holes, as from Kafka. Some clients never get past an answer without
+    /// Returns the plans that continue `first` in the following segments, as far as its `max_bytes` may reach.
+    pub(crate) fn continuations(
+        &self,
+        first: &ReadPlan,
+    ) -> impl Iterator<Item = ReadPlan> + use<'_> {
+        let ReadPlan {
+            log,
+            from,
+            limit,
+            max_bytes,
+            ..
+        } = *first;
+        let (mut previous, mut bytes) = (from, 0);
+        core::iter::from_fn(move || {
+            let next = self.segments.holding(previous).end;
+            bytes += self.segments.bytes_between(previous, next, u64::MAX);
+            previous = next;
+            let plan = self.plan(log, next, limit, max_bytes)?;
+            (bytes < u64::from(max_bytes)).then_some(ReadPlan {
+                at_least_one: false,
+                continues: true,
+                ..plan
+            })
+        })
+    }
+
+    /// The same as [`Self::plan`] for a consumer, who gets gaps where the log has holes, as from Kafka. Some clients never get past an answer without
     /// records, and others fail at two empty batches in a row. Only where nothing follows is a hole sent: it leads to the end.
     pub fn plan_for_consumer(
         &self,

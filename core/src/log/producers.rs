@@ -11,14 +11,21 @@ use crate::error::ErrorCode;
 use crate::ids::{Epoch, Offset};
 use crate::mutant;
 use crate::records::{Header, Marker};
+use crate::time::Wall;
 
 /// Batches remembered for each producer: as many as a client may have in flight, and the one before them. A crash may
 /// take all that are in flight, and then the checkpoint must still tell where the producer was.
 const REMEMBERED: usize = 5 + 1;
 
-/// Producers that a log remembers. Each costs about 300 bytes of memory and 45 bytes in every checkpoint, and a client
-/// can invent producer ids.
-pub(super) const MAX_PRODUCERS: usize = 20_000;
+/// A log with more producers forgets idle ones before their expiration. Each costs about 300 bytes of memory and 45 bytes in every
+/// checkpoint, and a client can invent producer ids.
+pub(super) const USUAL_PRODUCERS: usize = 20_000;
+
+/// A leader that knows this many producers accepts no new one.
+pub(super) const MAX_PRODUCERS: usize = 200_000;
+
+/// A producer may retry a batch for this long, so the limits do not make a log forget it earlier.
+const RETRY_TIME: Duration = Duration::from_secs(15 * 60);
 
 /// A batch that a producer wrote.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -179,13 +186,13 @@ impl Producers {
         });
     }
 
-    /// Forgets producers that have been idle for `expiration`. `elapsed` is the time since the last call.
-    /// `is_needed` returns true for a producer with an open transaction.
+    /// Forgets producers that have been idle for `expiration`, or for [`RETRY_TIME`] if there are unusually many. `elapsed` is the time
+    /// since the last call.
     pub(super) fn expire(
         &mut self,
         elapsed: Duration,
         expiration: Duration,
-        is_needed: impl Fn(i64) -> bool,
+        transactions: &Transactions,
     ) {
         let before = self.entries.len();
         self.entries.retain(|&id, entry| {
@@ -193,32 +200,59 @@ impl Producers {
                 idle.saturating_add(elapsed).min(expiration)
             });
             entry.idle = Some(idle);
-            idle < expiration || is_needed(id)
+            idle < expiration || transactions.is_open(id)
         });
         self.forgetful |= self.entries.len() < before;
+        self.forget_oldest(USUAL_PRODUCERS, transactions, |entry| {
+            entry.idle >= Some(RETRY_TIME)
+        });
     }
 
-    /// If there are more than [`MAX_PRODUCERS`] producers without an open transaction, forgets those that wrote longest ago.
-    /// It forgets a tenth more than it must, so that the scan is rare.
+    /// Bounds a log that is copied or recovered. It keeps as many as the leader could have known, and a margin makes the scan rare.
     pub(crate) fn enforce_limit(&mut self, transactions: &Transactions) {
-        if self.entries.len() <= MAX_PRODUCERS + transactions.open_count() {
-            return;
+        let limit = MAX_PRODUCERS + transactions.open_count();
+        if self.entries.len() > limit + MAX_PRODUCERS / 10 {
+            self.forget_oldest(limit, transactions, |_| true);
         }
+    }
+
+    /// Keeps a new leader from rejecting producers because of a long history. After a copy or a restart, only their timestamps show how
+    /// long they have been idle. Clients choose those, so they count only near the limit.
+    pub(super) fn forget_history(&mut self, now: Wall, transactions: &Transactions) {
+        let since = now.0.saturating_sub(RETRY_TIME.as_millis() as i64);
+        let is_old = |entry: &Entry| entry.batches.iter().all(|batch| batch.timestamp < since);
+        self.forget_oldest(MAX_PRODUCERS / 2, transactions, is_old);
+    }
+
+    /// Forgets the producers that wrote longest ago, until `keep` are left. It spares those with an open transaction.
+    fn forget_oldest(
+        &mut self,
+        keep: usize,
+        transactions: &Transactions,
+        may_forget: impl Fn(&Entry) -> bool,
+    ) {
+        let Some(excess @ 1..) = self.entries.len().checked_sub(keep) else {
+            return;
+        };
         let last_write = |entry: &Entry| {
             let batch = entry.batches.last().map(|batch| batch.base_offset);
             batch.max(entry.marked.map(|marked| marked.offset))
         };
-        let closed = self
-            .entries
-            .iter()
-            .filter(|(id, _)| !transactions.is_open(**id));
-        let mut closed = Vec::from_iter(closed.map(|(&id, entry)| (last_write(entry), id)));
-        closed.sort_unstable();
-        closed.truncate(closed.len().saturating_sub(MAX_PRODUCERS / 10 * 9));
-        for (_, id) in closed {
+        let idle = (self.entries.iter())
+            .filter(|(id, entry)| may_forget(entry) && !transactions.is_open(**id));
+        let mut idle = Vec::from_iter(idle.map(|(&id, entry)| (last_write(entry), id)));
+        idle.sort_unstable();
+        for (_, id) in idle.into_iter().take(excess) {
             self.entries.remove(&id);
+            self.forgetful = true;
         }
-        self.forgetful = true;
+    }
+
+    /// Returns true if the batch is of a new producer, and the log has [`MAX_PRODUCERS`].
+    pub(crate) fn is_full_for(&self, header: &Header) -> bool {
+        self.entries.len() >= MAX_PRODUCERS
+            && header.has_producer()
+            && !self.entries.contains_key(&header.producer_id)
     }
 
     /// True if some producers were forgotten: one that is not known need not be new.
@@ -293,4 +327,75 @@ fn next(last: i32) -> i32 {
     let wraps = last == i32::MAX;
     mutant!(P07SequenceDoesNotWrap => wraps = false);
     if wraps { 0 } else { last.wrapping_add(1) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::records::build;
+
+    const DAY: Duration = Duration::from_secs(86_400);
+
+    fn header(id: i64) -> Header {
+        let by = build::Producer {
+            id,
+            epoch: 0,
+            sequence: 0,
+        };
+        let batch = build::transactional(&[build::NewRecord::default()], by);
+        Header {
+            base_offset: id,
+            max_timestamp: id,
+            ..*batch.header()
+        }
+    }
+
+    /// The producers have written in the order of their ids, which are their timestamps too. The first has an open transaction.
+    fn written_by(count: usize) -> (Producers, Transactions) {
+        let (mut producers, mut transactions) = (Producers::default(), Transactions::default());
+        let first = header(0);
+        transactions.record(&first, None);
+        for id in 0..count as i64 {
+            let header = Header {
+                producer_id: id,
+                base_offset: id,
+                max_timestamp: id,
+                ..first
+            };
+            producers.record(&header, None);
+            producers.enforce_limit(&transactions);
+        }
+        (producers, transactions)
+    }
+
+    #[test]
+    fn a_crowded_log_forgets_the_oldest_producers_only_after_the_retry_time() {
+        let (mut producers, transactions) = written_by(USUAL_PRODUCERS + 10);
+        for _ in 0..3 {
+            producers.expire(RETRY_TIME / 3, DAY, &transactions);
+            assert!(matches!(producers.judge(&header(1)), Verdict::Duplicate(_)));
+        }
+        assert!(!producers.is_forgetful());
+        producers.expire(RETRY_TIME / 3, DAY, &transactions);
+        assert!(producers.is_forgetful());
+        assert_eq!(
+            [0, 10, 11].map(|id| producers.epoch(id)),
+            [Some(0), None, Some(0)]
+        );
+    }
+
+    #[test]
+    fn a_copy_keeps_all_that_its_leader_could_know_and_accepts_new_producers_once_it_leads() {
+        let count = MAX_PRODUCERS / 10 * 11 + 2;
+        let (mut producers, transactions) = written_by(count);
+        assert_eq!(producers.iter().count(), MAX_PRODUCERS + 1);
+        let (oldest, new) = (header((count - MAX_PRODUCERS) as i64), header(count as i64));
+        assert!(producers.is_full_for(&new) && !producers.is_full_for(&oldest));
+        let now = oldest.max_timestamp + RETRY_TIME.as_millis() as i64;
+        producers.forget_history(Wall(now), &transactions);
+        assert!(producers.is_full_for(&new));
+        producers.forget_history(Wall(2 * now), &transactions);
+        assert!(!producers.is_full_for(&new));
+        assert_eq!(producers.epoch(0), Some(0));
+    }
 }

@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use super::ReadPlan;
+use super::Arrival;
 use crate::ids::{Offset, SegmentId};
 use crate::mutant;
 use crate::records::{Header, NO_TIMESTAMP};
@@ -46,6 +46,8 @@ pub struct Segment {
     pub size: u64,
     /// Greatest timestamp in it, in milliseconds; -1 if it is empty.
     pub max_timestamp: i64,
+    /// When its last record arrived.
+    pub arrival: Arrival,
     /// If there are holes in it ([`Header::is_hole`]): the offset from which there is nothing else, which may be its end.
     pub only_holes_from: Option<Offset>,
     index: Vec<IndexEntry>,
@@ -74,6 +76,7 @@ impl Segment {
             end: base,
             size: 0,
             max_timestamp: -1,
+            arrival: Arrival::NONE,
             only_holes_from: None,
             index: Vec::new(),
             has_index_file: false,
@@ -127,6 +130,7 @@ impl Segment {
         self.since_index += u64::from(header.len);
         self.end = header.end_offset();
         self.max_timestamp = self.max_timestamp.max(timestamp);
+        self.arrival = Arrival::PENDING;
         self.only_holes_from = if header.is_emptied() {
             self.only_holes_from.or(Some(header.base_offset))
         } else {
@@ -156,11 +160,21 @@ impl Segment {
             end,
             size,
             max_timestamp,
+            arrival: Arrival::NONE,
             only_holes_from,
             index,
             has_index_file: false,
             since_index,
             recent: Vec::new(),
+        }
+    }
+
+    /// Returns the time from which retention counts: its greatest timestamp, or its arrival if that counts and is later. A segment without
+    /// timestamps has a negative one.
+    pub(crate) fn retained_since(&self, counts_arrival: bool) -> i64 {
+        match counts_arrival && self.max_timestamp >= 0 {
+            true => self.max_timestamp.max(self.arrival.0),
+            false => self.max_timestamp,
         }
     }
 
@@ -215,7 +229,10 @@ impl Segment {
             index.dedup_by_key(|entry| entry.position / cell);
         }
         let only_holes_from = self.only_holes_from.map(|from| from.min(end));
-        Self::restore(self.id(), end, size, max_timestamp, only_holes_from, index)
+        Self {
+            arrival: self.arrival,
+            ..Self::restore(self.id(), end, size, max_timestamp, only_holes_from, index)
+        }
     }
 
     /// Adds a batch boundary to the index, unless it contradicts the entries.
@@ -236,7 +253,7 @@ impl Segment {
         }
     }
 
-    /// Returns [`ReadPlan::near`] and [`ReadPlan::jump`] for a read from `from` to `limit` of `max_bytes`.
+    /// Returns [`near`](super::ReadPlan::near) and [`jump`](super::ReadPlan::jump) for a read from `from` to `limit` of `max_bytes`.
     pub(super) fn locate(&self, from: Offset, limit: Offset, max_bytes: u32) -> (u64, u64) {
         let near = self.floor(from);
         let affordable = near + u64::from(max_bytes);
@@ -245,17 +262,6 @@ impl Segment {
         }
         let by_size = self.floor_position(affordable).map_or(0, |it| it.position);
         (near, self.floor(limit).min(by_size))
-    }
-
-    /// Returns the bytes of the batches that a plan yields, to within one interval of the index.
-    pub(super) fn bytes_of(&self, plan: &ReadPlan) -> u64 {
-        if self.has_index_file {
-            let bytes = |upto| self.position(upto) - self.position(plan.from);
-            return (bytes(plan.limit).min(plan.max_bytes.into())).max(bytes(plan.from + 1));
-        }
-        let at = self.index.partition_point(|it| it.offset <= plan.from);
-        let next = self.index.get(at).map_or(self.size, |it| it.position);
-        plan.jump.max(next) - plan.near
     }
 
     /// See [`Segments::reach`](super::Segments::reach).

@@ -135,6 +135,10 @@ impl Segments {
         self.0.iter()
     }
 
+    pub(super) fn iter_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut Segment> {
+        self.0.iter_mut()
+    }
+
     /// Bytes in all of them.
     pub fn size(&self) -> u64 {
         self.iter().map(|segment| segment.size).sum()
@@ -233,6 +237,7 @@ impl Segments {
             return false;
         }
         let mut segment = segment.clone();
+        segment.arrival = self.arrival_between(segment.base, segment.end);
         segment.seal();
         self.0.splice(first..=last, [segment]);
         true
@@ -271,11 +276,6 @@ impl Segments {
         let segment = self.holding(from);
         let (near, jump) = segment.locate(from, limit, max_bytes);
         (segment.id(), near, jump, segment.size)
-    }
-
-    /// Returns the bytes of the batches that a plan yields, to within one interval of the index.
-    pub(crate) fn bytes_of(&self, plan: &super::ReadPlan) -> u64 {
-        self.holding(plan.from).bytes_of(plan)
     }
 
     /// Up to which offset a consumer's read from `from` of `max_bytes` may go at most, in the segment that holds it.

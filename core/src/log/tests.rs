@@ -391,31 +391,3 @@ fn the_index_of_a_large_segment_has_a_bound() {
         "what is read is not far from one"
     );
 }
-
-#[test]
-fn a_log_forgets_the_oldest_producers_beyond_its_limit_but_no_open_transaction() {
-    use super::producers::MAX_PRODUCERS;
-    use crate::records::build;
-
-    let mut log = crate::recovery::Recovered::empty().into_log();
-    let by = |id| build::Producer {
-        id,
-        epoch: 0,
-        sequence: 0,
-    };
-    let records = [build::NewRecord::default()];
-    log.append(
-        &build::transactional(&records, by(0)),
-        0,
-        Roll::at(u32::MAX),
-    );
-    let last = 2 * MAX_PRODUCERS as i64;
-    for id in 1..=last {
-        log.append(&build::batch(&records, by(id)), 0, Roll::at(u32::MAX));
-    }
-    assert!(log.producers.iter().count() <= MAX_PRODUCERS + 1 && log.producers.is_forgetful());
-    assert_eq!(
-        [0, 1, last].map(|id| log.producers.epoch(id)),
-        [Some(0), None, Some(0)]
-    );
-}

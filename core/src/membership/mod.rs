@@ -11,13 +11,15 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::command::{FEATURES, LATEST_METADATA_VERSION};
+use crate::effect::Effect;
+use crate::image::{MAX_GROWING_PARTITIONS, UNSET_MIN_ISR};
 use crate::mutant;
 use crate::protocol::Control;
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
 use crate::turn::{Call, Turn};
 use crate::wire::generated::broker_heartbeat_request::{
-    CorruptLog, ElectableLog, LastCopy, LeaderlessLog, OfflineTopic,
+    CorruptLog, ElectableLog, GrowingLog, LastCopy, LeaderlessLog, OfflineTopic,
 };
 use crate::wire::generated::broker_registration_request::{Feature, Listener};
 use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
@@ -67,8 +69,10 @@ impl Session {
             && replicas.leaderless().next().is_none()
             && last_copies(turn, replicas).is_empty()
             && replicas.tiering().proposed_store(turn.image).is_none()
+            && turn.image.growing_partitions().next().is_none()
             && turn.image.eligible_for(turn.me()).next().is_none();
         if turn.is_controller() && well && !turn.is_stopping() {
+            self.disk_space = None;
             return;
         }
         if registered {
@@ -87,7 +91,16 @@ impl Session {
 
     /// Tells the active controller that this broker is alive, and whether it wants to stop.
     pub(crate) fn send_heartbeat(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
+        if turn.image.growing_partitions().next().is_some() {
+            turn.push(Effect::MeasureDisk);
+        }
+        // A measurement is reported once, so that the controller never plans with an old one.
+        let disk = self.disk_space.take();
         let request = BrokerHeartbeatRequest {
+            is_min_isr_unset: turn.config.is_min_isr_unset(),
+            free_bytes: disk.map_or(-1, |it| it.free.cast_signed()),
+            total_bytes: disk.map_or(-1, |it| it.total.cast_signed()),
+            growing_logs: growing_logs(turn, replicas),
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
             electable_logs: electable_logs(turn, replicas),
@@ -134,6 +147,7 @@ fn heartbeat(turn: &Turn<'_>, broker_epoch: i64) -> BrokerHeartbeatRequest {
         has_no_later_metadata: later_metadata == Some(false),
         current_metadata_offset: turn.image.index.0 as i64,
         max_metadata_version: LATEST_METADATA_VERSION,
+        time_ms: turn.now.wall.0,
         ..BrokerHeartbeatRequest::default()
     }
 }
@@ -188,7 +202,10 @@ fn registration(
         log_dirs: Vec::from([Uuid(turn.boot.directory)]),
         previous_incarnations: incarnations.to_vec(),
         bookmarks: bookmarks.iter().map(|it| it.as_str().into()).collect(),
-        min_insync_replicas: turn.config.min_insync_replicas,
+        min_insync_replicas: match turn.config.is_min_isr_unset() {
+            true => UNSET_MIN_ISR,
+            false => turn.config.min_insync_replicas,
+        },
         previous_broker_epoch: turn.boot.stopped_epoch.unwrap_or(-1),
         ..BrokerRegistrationRequest::default()
     }
@@ -218,6 +235,26 @@ fn electable_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<ElectableLog> {
         .eligible_for(turn.me())
         .filter_map(offer)
         .collect()
+}
+
+/// Returns the sizes of the smallest partitions that this broker leads, and that are to get more replicas.
+fn growing_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<GrowingLog> {
+    let table = replicas.table();
+    let describe = |((topic_id, partition), _)| {
+        let (_, log) = table
+            .partition(table.local(turn.image, topic_id, partition).ok()?)
+            .leading()?;
+        let bytes = log.segments.size().cast_signed();
+        Some(GrowingLog {
+            topic_id,
+            partition,
+            bytes,
+        })
+    };
+    let mut logs = Vec::from_iter(turn.image.growing_partitions().filter_map(describe));
+    logs.sort_by_key(|it| it.bytes);
+    logs.truncate(MAX_GROWING_PARTITIONS);
+    logs
 }
 
 fn corrupt_logs(replicas: &Replicas) -> Vec<CorruptLog> {

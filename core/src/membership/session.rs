@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
+use crate::balance::DiskSpace;
 use crate::error::ErrorCode;
 use crate::ids::{MetaIndex, ProposalId};
 use crate::mutant;
@@ -45,6 +46,8 @@ pub(crate) struct Session {
     pub(crate) is_put_back: bool,
     /// This process's latest.
     pub(crate) bookmark: Option<MetaIndex>,
+    /// For the next heartbeat.
+    pub(crate) disk_space: Option<DiskSpace>,
 }
 
 impl Default for Session {
@@ -60,6 +63,7 @@ impl Default for Session {
             earlier_bookmarks: Vec::new(),
             is_put_back: false,
             bookmark: None,
+            disk_space: None,
         }
     }
 }
@@ -116,6 +120,7 @@ impl Session {
             foreign: answer.foreign_nodes.clone(),
             later_metadata: answer.later_metadata_nodes.clone(),
         };
+        turn.clocks.on_response(turn.now, answer);
         let upto = u64::try_from(answer.metadata_offset).unwrap_or(0);
         // If this broker lags, it must come to the end of one answer before it begins with the next.
         self.vouches.get_or_insert((self.sent, upto));
@@ -160,6 +165,7 @@ impl Session {
         before: QuorumRole,
     ) {
         turn.evidence.relayed = SuspectNodes::default();
+        turn.clocks.on_quorum();
         // A controller-only node leads no partition, and has nothing to doubt unless it is active.
         if turn.is_controller() || !turn.config.is_broker {
             self.on_own_command(turn, replicas);

@@ -22,8 +22,8 @@ use crate::quorum::{QuorumMember, QuorumRole};
 use crate::scan::Scanned;
 use crate::time::{Now, Time, TimerId, Timers};
 use crate::turn::{
-    Admitted, Calls, Counters, Evidence, FetchSessions, Next, Park, Reader, RemoteReads, Stage,
-    Turn,
+    Admitted, Calls, Clocks, Counters, Evidence, FetchSessions, Next, Park, Reader, RemoteReads,
+    Stage, Turn,
 };
 use crate::wire::Uuid;
 use crate::{handlers, mutant};
@@ -47,6 +47,7 @@ pub struct Node {
     quorum: QuorumRole,
     members: Arc<[QuorumMember]>,
     evidence: Evidence,
+    clocks: Clocks,
     stage: Stage,
     timers: Timers,
     park: Park,
@@ -119,6 +120,7 @@ impl Node {
             quorum: QuorumRole::default(),
             members: Arc::default(),
             evidence: Evidence::default(),
+            clocks: Clocks::default(),
             stage: Stage::default(),
             timers: Timers::default(),
             park: Park::default(),
@@ -234,6 +236,7 @@ impl Node {
             Event::Bookmarked(index) => {
                 self.turn(now, out, |broker, turn| broker.on_bookmarked(turn, index))
             }
+            Event::DiskMeasured(space) => self.broker.session.disk_space = Some(space),
             Event::CaughtUp => self.has_caught_up |= !self.config.is_broker,
             Event::TimersDue => self.fire_due_timers(now, out),
             Event::Timer(id) => {
@@ -324,6 +327,7 @@ impl Node {
         if self.is_replaced {
             return;
         }
+        self.clocks.observe(now);
         let mut turn = Turn {
             now,
             config: &self.config,
@@ -333,6 +337,7 @@ impl Node {
             quorum: self.quorum,
             members: &self.members,
             evidence: &mut self.evidence,
+            clocks: &mut self.clocks,
             stage: &mut self.stage,
             timers: &mut self.timers,
             park: &mut self.park,

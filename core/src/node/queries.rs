@@ -58,7 +58,7 @@ impl Node {
         let mine = self.image.brokers.get(&self.config.broker)?;
         let is_whole = replicas.offline().next().is_none()
             && replicas.table().are_open()
-            && !replicas.iter().any(|one| one.is_unverified())
+            && !replicas.table().iter().any(|one| one.is_unverified())
             // The next process would stay eligible, and could not tell that it must not offer this log.
             && self.image.eligible_for(self.config.broker).all(|(topic, number)| {
                 let log = replicas.table().local(&self.image, topic, number);
@@ -69,7 +69,7 @@ impl Node {
 
     /// The partitions on this node.
     pub fn partitions(&self) -> impl Iterator<Item = &Partition> + '_ {
-        self.broker.replicas.iter()
+        self.broker.replicas.table().iter()
     }
 
     /// Returns true if a read must return its batches as they are stored. Decompression changes the CRC, by which replicas are
@@ -99,9 +99,20 @@ impl Node {
     }
 
     /// Where the groups are that this node coordinates: at most `most` partitions, behind the one that `after` tells of.
-    pub fn offsets_seen(&self, after: Option<&OffsetSeen>, most: usize) -> Vec<OffsetSeen> {
+    pub fn offsets_seen(
+        &self,
+        now: Wall,
+        after: Option<&OffsetSeen>,
+        most: usize,
+    ) -> Vec<OffsetSeen> {
         let (replicas, coordinators) = (self.broker.replicas.table(), &self.broker.coordinators);
-        monitoring::offsets(&self.image, replicas, coordinators, after, most)
+        monitoring::offsets(
+            (&self.image, &self.config, now),
+            replicas,
+            coordinators,
+            after,
+            most,
+        )
     }
 
     /// How to read the first batch of a log from `from` on that consumers can read, and the partition; `None` if there is
@@ -155,6 +166,8 @@ impl Node {
             image: &self.image,
             config: &self.config,
             evidence,
+            clocks: &self.clocks,
+            members: &self.members,
             replicas,
         };
         let is_listed = evidence.has_listed_directory;

@@ -45,10 +45,11 @@ pub enum Notice {
         log: LogId,
         folder: String,
     },
-    /// A follower drops its partial copy of a compacted log, which ends at `end`, and copies the log from the start.
+    /// A follower truncates its partial copy of a compacted log from `end` to `to`, and copies the rest again.
     CopyRestarted {
         folder: String,
         end: Offset,
+        to: Offset,
     },
     LeaderDamaged {
         folder: String,
@@ -270,6 +271,16 @@ pub enum Notice {
         /// The group.
         group: Str,
     },
+    /// A coordinator has deleted the offsets of an empty group, because there are too many.
+    GroupEvicted {
+        /// The group.
+        group: Str,
+    },
+    /// A leader rejects a new producer, because too many have written recently.
+    ProducerLimitReached {
+        /// `TOPIC-PARTITION`.
+        partition: Str,
+    },
     /// A share group's reads of a partition keep returning no batch.
     ShareReadsFail {
         /// The group.
@@ -346,6 +357,7 @@ impl Notice {
                 | Self::WrongStore { .. }
                 | Self::OtherHistory { .. }
                 | Self::ShareBudgetReached { .. }
+                | Self::ProducerLimitReached { .. }
                 | Self::ShareReadsFail { .. }
                 | Self::GapHandedOver { .. }
                 | Self::DeletionCompleted { .. }

@@ -9,6 +9,7 @@ use super::{Body, EXPANSION, Response};
 use crate::ids::{Epoch, Offset};
 use crate::protocol::{Client, Request};
 use crate::records::{Batch, check_stored};
+use crate::wire::generated::fetch_response::SegmentArrival;
 use crate::wire::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::wire::generated::{FetchRequest, FetchResponse, ListOffsetsRequest};
 use crate::wire::{Message, Reader, Records, Request as _, Str, Uuid, WireError, Writer};
@@ -46,6 +47,10 @@ pub struct FetchedPartition {
     pub high_watermark: Offset,
     /// Where the leader's log begins.
     pub log_start: Offset,
+    /// The leader's [`Log::superseded_removed_to`](crate::log::Log::superseded_removed_to), if it has reported that.
+    pub compacted_to: Option<Offset>,
+    /// When the last record of each of the leader's segments arrived, for those that the batches are from. A leader of 0.5.0 has none.
+    pub arrivals: Vec<SegmentArrival>,
     /// The logs part: the leader's largest epoch that is not above the follower's last one, and where it ends there
     /// (KIP-595).
     pub diverging: Option<(Epoch, Offset)>,
@@ -76,6 +81,8 @@ impl Fetched {
                     epoch: row.current_leader.leader_epoch,
                     high_watermark: row.high_watermark,
                     log_start: row.log_start_offset,
+                    compacted_to: (row.compacted_to >= 0).then_some(row.compacted_to),
+                    arrivals: row.arrivals.clone(),
                     diverging,
                     damaged: came && batches.is_empty(),
                     batches,

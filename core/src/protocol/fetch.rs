@@ -14,7 +14,7 @@ use crate::wire::{Message, Records};
 const KNOWS_STORAGE_ERROR: i16 = 6;
 
 /// A fetch's answer: a response in which `Records::External { token }` stands for the bytes that `plans[token]`
-/// yields.
+/// yields, followed by those of the plans that [continue](ReadPlan::continues) it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct FetchReply<R = FetchResponse> {
     /// The response, all but the record bytes.
@@ -91,7 +91,8 @@ impl FetchReply<FetchResponse> {
 }
 
 impl<R: RecordsResponse> FetchReply<R> {
-    /// What these plans yield is not read: their partitions say the codes instead. The other plans move up.
+    /// What these plans yield is not read: their partitions say the codes instead. The other plans move up. The plans that
+    /// continue one of them must be among them.
     pub fn refuse(&mut self, refused: &BTreeMap<usize, ErrorCode>) {
         if refused.is_empty() {
             return;

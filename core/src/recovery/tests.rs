@@ -238,6 +238,18 @@ fn table(segments: &Segments) -> Vec<(SegmentId, Offset, u64, i64)> {
 }
 
 #[test]
+fn a_checkpoint_keeps_the_arrivals_and_later_records_count_from_the_recovery() {
+    let Written { mut log, .. } = write(&[(1, 500); 5], 2_000);
+    log.segments.on_recovered(crate::Wall(7));
+    let checkpoint = Checkpoint::encode(&log, log.flushed());
+    let files = write(&[(1, 500); 8], 2_000).files;
+    let mut found = recover(&files, Some(checkpoint)).expect("an intact log");
+    found.segments.on_recovered(crate::Wall(9));
+    let arrivals = Vec::from_iter(found.segments.iter().map(|it| it.arrival.0));
+    assert_eq!(arrivals, [7, 9, 9]);
+}
+
+#[test]
 fn what_a_checkpoint_says_is_taken_over() {
     let Written { mut log, files, .. } = write(&[(1, 500); 12], 2_000);
     let gone = log.begin_at(5);

@@ -169,7 +169,7 @@ impl DiskHealth {
         }
         let partition = table.partition(id);
         if let Some((follower, _)) = partition.following() {
-            following.add(turn, id, follower.leader);
+            following.add(turn, partition, follower.leader);
         } else if partition.leading().is_some() {
             turn.tell(id, Change::Serves);
         }

@@ -42,7 +42,7 @@ pub use lifecycle::{Phase, Role, State};
 pub use partition::Partition;
 pub use settings::{LOG_APPEND_TIME, Settings};
 pub(crate) use table::ReplicaTable;
-pub(crate) use throttle::LeaderThrottle;
+pub(crate) use throttle::{Account, Throttle};
 pub use tiering::{TieredSizes, TieringRules};
 pub(crate) use tiering::{Tiering, is_compacted, is_set};
 

@@ -15,7 +15,7 @@ use super::{Leader, Progress};
 use crate::config::FlushPolicy;
 use crate::error::{Fault, Lack};
 use crate::ids::{BrokerId, Epoch, Gen, LogId, Offset, SegmentId};
-use crate::log::Log;
+use crate::log::{CompactionHistory, Log};
 use crate::mutant;
 use crate::names::folder;
 use crate::wire::{Str, Uuid};
@@ -55,8 +55,8 @@ pub struct Partition {
     pub indexing: bool,
     /// Everything below is to go, as soon as it is committed and on stable storage.
     pub(super) requested_log_start: Offset,
-    /// The leader epoch in which this follower began to copy into an empty log. Tracked for compacted topics, until a restart.
-    pub(super) copied_in_epoch: Option<Epoch>,
+    /// Tracked for compacted topics, until a restart.
+    pub(super) junction: Option<Junction>,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
     stuck: Option<(Offset, bool)>,
     pub(super) epoch_check: EpochCheck,
@@ -67,6 +67,17 @@ pub struct Partition {
     isr_history: IsrHistory,
     /// Set if the topic is tiered.
     pub(super) tier: Option<Box<Tier>>,
+}
+
+/// The point in a follower's log from which all records were fetched in one leader epoch.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Junction {
+    pub(super) epoch: Epoch,
+    pub(super) offset: Offset,
+    /// The follower has truncated its log to `offset`, to copy the rest again.
+    pub(super) is_truncated: bool,
+    /// The log's history during that truncation, because recovery finds only what the last checkpoint has.
+    pub(super) history: Option<CompactionHistory>,
 }
 
 /// A replica's relation to the ISR since the broker started.
@@ -99,7 +110,7 @@ impl Partition {
             checkpoints: Checkpoints::default(),
             indexing: false,
             requested_log_start: 0,
-            copied_in_epoch: None,
+            junction: None,
             stuck: None,
             epoch_check: EpochCheck::default(),
             provenance: Provenance::default(),
@@ -242,6 +253,9 @@ impl Partition {
         let hw = self.hw.max(committed).clamp(log.start(), log.end());
         mutant!(R10HighWatermarkStays => hw = self.hw);
         self.hw = hw;
+        let kept = self.junction.as_mut().and_then(|it| it.history.take());
+        let history = kept.unwrap_or_else(|| log.compaction_history());
+        let log = log.with_compaction_history(history);
         self.open_log(log.of_generation(self.generation));
         self.settle();
     }
@@ -331,6 +345,15 @@ impl Partition {
                 .min(self.start())
         };
         self.leading().map_or(0, low)
+    }
+
+    /// Returns true if this broker leads, and its high watermark may be below that of the previous leader (KIP-207).
+    pub(crate) fn is_end_unknown(&self) -> bool {
+        let is_unknown = self
+            .leading()
+            .is_some_and(|(leader, _)| self.hw() < leader.start);
+        mutant!(R24EndBeforeKnown => is_unknown = false);
+        is_unknown
     }
 
     /// True if this broker leads, and fewer replicas are in sync than `min.insync.replicas`.

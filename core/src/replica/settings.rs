@@ -68,7 +68,7 @@ pub(super) fn min_insync_replicas(
     config: &Config,
 ) -> usize {
     image
-        .min_insync_replicas(topic, config)
+        .min_insync_replicas(topic, number, config)
         .min(image.replication_factor(topic, number))
 }
 

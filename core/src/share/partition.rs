@@ -11,6 +11,7 @@ use super::group::Group;
 use super::settings::OffsetReset;
 use super::window::Window;
 use super::{Clocks, Context, Deliveries, GroupConfig, Policy};
+use crate::error::ErrorCode;
 use crate::ids::{Epoch, LogId, Offset, ReadId};
 use crate::notice::Notice;
 use crate::probe;
@@ -65,6 +66,8 @@ pub(super) struct SharePartition {
     /// The next window is read with its records, although the group does not inspect them.
     pub(super) wants_records: bool,
     pub(super) failed_reads: u8,
+    /// The last read has met a lost object, and no fetch has reported that yet.
+    pub(super) has_unreported_loss: bool,
     pub(super) dead_letters: DeadLetters,
     /// Its share of the broker's memory budget.
     pub(super) estimate: u64,
@@ -94,6 +97,7 @@ impl SharePartition {
             read: None,
             wants_records: false,
             failed_reads: 0,
+            has_unreported_loss: false,
             dead_letters: DeadLetters::default(),
             estimate: 0,
             admit_at: None,
@@ -338,6 +342,8 @@ impl Group {
                 .and_then(|topic| topic.partitions.first()),
             _ => None,
         };
+        partition.has_unreported_loss =
+            row.is_some_and(|row| row.error_code == ErrorCode::UnknownServerError.code());
         if let Some(row) = row.filter(|row| row.error_code == 0) {
             // No record is as recent as `by_duration` asks for.
             let offset = if row.offset < 0 {

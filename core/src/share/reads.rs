@@ -69,6 +69,8 @@ impl Group {
         if is_awaited {
             partition.read = cx.replicas.read(cx.turn, read);
             if partition.read.is_none() {
+                partition.has_unreported_loss =
+                    (cx.replicas.get(log)).is_some_and(|replica| replica.is_in_gap(from));
                 partition.on_read_failed(cx, &self.name, from);
             }
         } else {
@@ -132,6 +134,7 @@ impl Group {
         if partition.read.take_if(|read| *read == chunk.id).is_none() {
             return cx.turn.reader.release(chunk.id);
         }
+        partition.has_unreported_loss = chunk.is_lost;
         let Some(window) = Window::new(chunk, outline.batches, outline.has_sparse_batch, cx.now)
         else {
             partition.on_read_failed(cx, &self.name, chunk.read.from);

@@ -182,8 +182,10 @@ impl Group {
         let Some(waiting) = cx.turn.park.share_mut(id) else {
             return;
         };
-        if !core::mem::take(&mut waiting.logs).is_empty() {
+        if !waiting.logs.is_empty() {
             self.fetching.remove(&waiting.holder);
+            self.report_lost_objects(waiting);
+            waiting.logs = Arc::default();
         }
         if !self.respond_if_done(cx, id) {
             // A lock must not expire, and so count as a delivery, before its record has been sent.
@@ -191,6 +193,22 @@ impl Group {
                 .min(self.config.policy.lock_ms as u64 / 2);
             cx.turn
                 .arm(TimerId::Park(id), Duration::from_millis(timeout));
+        }
+    }
+
+    /// Adds an error for each of a fetch's partitions whose next records are lost. A loss does not end the wait, so members do not spin.
+    fn report_lost_objects(&mut self, waiting: &mut Waiting) {
+        for log in self.active_among(&waiting.logs) {
+            if let Some(partition) = self.partitions.get_mut(&log)
+                && core::mem::take(&mut partition.has_unreported_loss)
+            {
+                let key = (partition.topic_id, partition.number);
+                let row = waiting.rows.entry(key).or_default();
+                // Clients drop the records of a row that has an error.
+                if row.acquisition.is_none() {
+                    row.error.get_or_insert(ErrorCode::UnknownServerError);
+                }
+            }
         }
     }
 

@@ -4,6 +4,7 @@
 //! part is done: nothing happens behind the back of whoever is at work.
 
 mod calls;
+mod clocks;
 mod evidence;
 mod fetch_sessions;
 mod reader;
@@ -12,6 +13,7 @@ mod restrictions;
 mod waiting;
 
 pub(crate) use calls::{Admission, Call, Calls, Marking, ShareCall};
+pub(crate) use clocks::{Clocks, is_alone};
 pub(crate) use evidence::{Evidence, SuspectNodes};
 pub(crate) use fetch_sessions::{CachedPartition, Coverage, FetchSessions, SessionView};
 pub(crate) use reader::{
@@ -59,6 +61,7 @@ pub(crate) struct Turn<'a> {
     /// The voters and observers.
     pub(crate) members: &'a [QuorumMember],
     pub(crate) evidence: &'a mut Evidence,
+    pub(crate) clocks: &'a mut Clocks,
     /// How far the node is in its life.
     pub(crate) stage: &'a mut Stage,
     pub(crate) timers: &'a mut Timers,

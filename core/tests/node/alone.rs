@@ -377,6 +377,7 @@ impl Alone {
         self.learn_of(Record::FeatureLevel(wire::generated::FeatureLevelRecord {
             name,
             level,
+            ..Default::default()
         }));
     }
 
@@ -415,6 +416,21 @@ impl Alone {
     pub(crate) fn pass(&mut self, span: Duration) {
         self.now.mono = self.now.mono.after(span);
         self.now.wall.0 += span.as_millis() as i64;
+    }
+
+    /// Takes a heartbeat of another broker whose clock agrees with this node's.
+    pub(crate) fn confirm_clock(&mut self, id: BrokerId) {
+        let time_ms = self.now.wall.0;
+        self.ask(
+            2,
+            self.heartbeat_of(id, |request| request.time_ms = time_ms),
+        );
+    }
+
+    /// Advances both clocks until the wall clock shows `wall_ms`.
+    pub(crate) fn pass_until(&mut self, wall_ms: i64) {
+        let ms = u64::try_from(wall_ms - self.now.wall.0).expect("a later time");
+        self.pass(Duration::from_millis(ms));
     }
 
     /// Gives the node an input, and carries out what follows.

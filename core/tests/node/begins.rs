@@ -84,6 +84,8 @@ fn others_lead_while_a_whole_log_is_read_again() {
         log_start: 0,
         diverging: None,
         damaged: false,
+        compacted_to: None,
+        arrivals: Vec::new(),
         batches: placed.collect(),
     };
     alone.answer_fetch(BrokerId(2), part);

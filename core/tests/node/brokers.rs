@@ -1,6 +1,8 @@
 //! One controller and another broker: one of them may have died, or have lost its disk.
 
 mod blackout;
+mod catch_up;
+mod compacted_copy;
 mod compared;
 mod decisions;
 mod disks;
@@ -163,6 +165,8 @@ fn fetched(alone: &Alone, number: i32) -> FetchedPartition {
         epoch: 0,
         high_watermark: 0,
         log_start: 0,
+        compacted_to: None,
+        arrivals: Vec::new(),
         diverging: None,
         damaged: false,
         batches: vec![],

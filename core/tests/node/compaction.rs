@@ -13,7 +13,7 @@ use highwater_core::replica::Partition;
 use highwater_core::wire::generated::PartitionChangeRecord;
 use highwater_core::{
     BrokerId, Effect, ErrorCode, Event, Lack, LogEvent, LogId, Offset, SegmentId, SegmentOp,
-    TimerId, Wall,
+    TimerId,
 };
 
 use crate::alone::{Alone, create_with, delete_below, produce_of};
@@ -193,6 +193,7 @@ fn deletions_are_kept_for_replicas_that_lag() {
         for _ in 0..3 {
             assert_eq!(send_to(&mut alone, topic, 5), 0);
         }
+        alone.confirm_clock(BrokerId(2));
         alone.fire(TimerId::Compaction);
         let (_, plan) = alone.compactions.pop().expect("something is to be done");
         assert_eq!(plan.forgets_deletions, forgets_deletions, "{topic}");
@@ -259,7 +260,7 @@ fn emptied_segments_go_with_what_follows_them() {
         produce(&mut alone, 5);
     }
     compact(&mut alone, |base| *hole(base, base, 0).header());
-    alone.now.wall = Wall(10_000);
+    alone.pass_until(10_000);
     alone.fire(TimerId::Retention);
     assert_eq!(log(&alone).start(), 3);
 }
@@ -411,7 +412,7 @@ fn what_compaction_has_left_goes_with_what_follows_unless_it_is_too_young() {
     for timestamp in [5_000, 5] {
         produce(&mut alone, timestamp);
     }
-    alone.now.wall = Wall(5_000);
+    alone.pass_until(5_000);
     let young = *alone
         .stored
         .values()
@@ -452,4 +453,35 @@ fn a_shorter_pause_between_compactions_holds_at_once() {
     alone.pass(Duration::from_millis(100));
     alone.expire();
     assert_eq!(alone.compactions.len(), 1);
+}
+
+#[test]
+fn only_a_follower_is_told_how_far_superseded_records_are_removed() {
+    let mut alone = with_one_that_lags();
+    for _ in 0..3 {
+        assert_eq!(send_to(&mut alone, "both", 5), 0);
+    }
+    let told = |alone: &mut Alone, is_follower| {
+        let mut request = follow(alone, 0, 0);
+        request.topics[0].partitions[0].current_leader_epoch = -1;
+        let reply = if is_follower {
+            alone.ask_as_broker(18, Body::Fetch(request))
+        } else {
+            request.replica_state.replica_id = -1;
+            alone.ask(18, Body::Fetch(request))
+        };
+        let Reply::Fetch(reply) = reply else {
+            panic!("{reply:?}");
+        };
+        // Only a follower's response continues into the next segments.
+        assert_eq!(reply.plans.len() > 1, is_follower);
+        reply.response.responses[0].partitions[0].compacted_to
+    };
+    assert_eq!(told(&mut alone, true), -1);
+    compact(&mut alone, |base| *hole(base, base, 1).header());
+    assert_eq!((told(&mut alone, true), told(&mut alone, false)), (2, -1));
+    // A batch that compaction could not decode may have a deleted value.
+    let both = alone.node.partitions().find(|one| &*one.topic == "both");
+    alone.take(Event::Log(both.unwrap().id, LogEvent::Undecoded));
+    assert_eq!(told(&mut alone, true), -1);
 }

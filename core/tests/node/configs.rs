@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::Record;
 use highwater_core::wire::generated::create_topics_request::{
     CreatableTopic, CreatableTopicConfig,
 };
@@ -12,10 +13,10 @@ use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
 use highwater_core::wire::generated::{
-    CreateTopicsRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest,
-    ListConfigResourcesRequest,
+    BrokerChangeRecord, CreateTopicsRequest, DescribeConfigsRequest,
+    IncrementalAlterConfigsRequest, ListConfigResourcesRequest,
 };
-use highwater_core::{ErrorCode, FlushPolicy, Setting, ValueType};
+use highwater_core::{BrokerId, ErrorCode, FlushPolicy, Setting, ValueType};
 
 use crate::alone::Alone;
 
@@ -550,4 +551,27 @@ fn no_password_is_shown() {
     let row = describe(&mut alone, (BROKER, "1"), name);
     assert!(row.is_sensitive);
     assert_eq!((&row.value, &row.synonyms[0].value), (&None, &None));
+}
+
+#[test]
+fn a_fenced_broker_is_described_with_only_what_was_set_for_it() {
+    const RATE: &str = "catchup.replication.throttled.rate";
+    let mut alone = node();
+    alone.register(BrokerId(2));
+    alone.learn_of(Record::BrokerChange(BrokerChangeRecord {
+        broker_id: 2,
+        broker_epoch: alone.node.image().broker_epoch(BrokerId(2)).unwrap(),
+        fenced: true,
+        ..BrokerChangeRecord::default()
+    }));
+    assert_eq!(alter(&mut alone, (BROKER, "2"), SET, RATE, "1000"), 0);
+    let rate = describe(&mut alone, (BROKER, "2"), RATE);
+    assert_eq!(
+        (rate.value.as_deref(), rate.config_source),
+        (Some("1000"), 2)
+    );
+    // These would be the file and the version of the broker that responds.
+    for name in ["log.retention.hours", highwater_core::health::VERSION] {
+        assert_eq!(&*describe(&mut alone, (BROKER, "2"), name).name, "");
+    }
 }

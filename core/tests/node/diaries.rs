@@ -11,7 +11,7 @@ use highwater_core::wire::generated::FetchRequest;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use highwater_core::{
     BrokerId, ConnId, Event, Fault, FetchedPartition, Lack, LogEvent, LogId, Lost, Offset, Time,
-    TimerId, Wall,
+    TimerId,
 };
 
 use crate::alone::{
@@ -119,6 +119,8 @@ fn says(alone: &mut Alone, change: impl FnOnce(&mut FetchedPartition)) {
         epoch: 0,
         high_watermark: 0,
         log_start: 0,
+        compacted_to: None,
+        arrivals: Vec::new(),
         diverging: None,
         batches: Vec::new(),
         damaged: false,
@@ -333,7 +335,8 @@ fn a_leader_and_what_becomes_of_it() {
     });
     diary.page("it has all again", |alone| follow(alone, 9));
     diary.page("the others are too old", |alone| {
-        alone.now.wall = Wall(1 << 40);
+        alone.now.wall.0 = 1 << 40;
+        alone.confirm_clock(OTHER);
         alone.fire(TimerId::Retention);
     });
     diary.page("the follower is not heard of", |alone| {

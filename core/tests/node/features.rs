@@ -89,6 +89,7 @@ fn the_first_command_raises_stored_metadata_to_the_floor() {
         let raise = Record::FeatureLevel(FeatureLevelRecord {
             name: METADATA_VERSION.into(),
             level: MIN_METADATA_VERSION,
+            ..Default::default()
         });
         let raised_at = (1..)
             .zip(&alone.history)

@@ -107,6 +107,43 @@ fn a_fetch_waits_for_as_many_bytes_as_it_wants() {
 }
 
 #[test]
+fn a_new_leader_reports_no_end_before_it_knows_what_was_committed() {
+    let mut alone = Alone::new();
+    produce(&mut alone, "t", 0, -1, 1);
+    alone.slow = true;
+    produce(&mut alone, "t", 0, 1, 1);
+    alone.makeshift = true;
+    for leader in [-1, 1] {
+        alone.elect("t", leader);
+    }
+    let told = |reply: Reply| {
+        let Reply::Fetch(reply) = reply else {
+            panic!("{reply:?}");
+        };
+        let row = &reply.response.responses[0].partitions[0];
+        (row.error_code, row.high_watermark)
+    };
+    for at in [0, 1] {
+        let request = FetchRequest {
+            max_wait_ms: 0,
+            ..fetch("t", 0, at, 1)
+        };
+        assert_eq!(
+            told(alone.ask(11, Body::Fetch(request))),
+            (ErrorCode::NotLeaderOrFollower.code(), -1)
+        );
+    }
+    let id = alone.send(11, Body::Fetch(fetch("t", 0, 0, 1)));
+    assert!(alone.replies.iter().all(|(answered, _)| *answered != id));
+    alone.flush();
+    let reply = alone
+        .replies
+        .drain(..)
+        .find(|(answered, _)| *answered == id);
+    assert_eq!(told(reply.expect("the wait has ended").1), (0, 2));
+}
+
+#[test]
 fn a_fetch_does_not_wait_for_bytes_that_its_response_could_not_take() {
     let mut alone = Alone::with(|config| config.segment_bytes = 1100);
     produce(&mut alone, "t", 0, -1, 1000);

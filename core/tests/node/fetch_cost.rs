@@ -263,6 +263,8 @@ fn a_consumer_of_a_follower_learns_of_its_high_watermark_and_its_truncation() {
             log_start: 0,
             diverging,
             damaged: false,
+            compacted_to: None,
+            arrivals: Vec::new(),
             batches: vec![],
         };
         alone.slow = true;

@@ -41,9 +41,16 @@ fn coordinator() -> Alone {
 
 /// The same; the first rebalance of a group waits so long for more members.
 fn coordinator_with(initial_delay_ms: u32) -> Alone {
+    coordinator_of(|config| {
+        config.group_initial_rebalance_delay_ms = initial_delay_ms;
+        config.keeps_offsets = false;
+    })
+}
+
+fn coordinator_of(change: impl FnOnce(&mut highwater_core::Config)) -> Alone {
     let mut alone = Alone::with(|config| {
         config.offsets_partitions = 1;
-        config.group_initial_rebalance_delay_ms = initial_delay_ms;
+        change(config);
     });
     alone.create_topic("wide", PARTITIONS, 1);
     let find = FindCoordinatorRequest {
@@ -324,7 +331,7 @@ const DAY_MS: i64 = 24 * 3_600_000;
 
 /// So many days pass, and the coordinator looks what has expired.
 fn days_pass(alone: &mut Alone, days: i64) {
-    alone.now.wall.0 += days * DAY_MS;
+    alone.pass_until(alone.now.wall.0 + days * DAY_MS);
     let is_offsets = |partition: &&Partition| &*partition.topic == "__consumer_offsets";
     let offsets = alone.node.partitions().find(is_offsets);
     let log = offsets.expect("it is here").id;
@@ -342,9 +349,23 @@ fn offsets_of_a_group_that_never_had_members_expire() {
 }
 
 #[test]
+fn by_default_an_abandoned_group_keeps_its_offsets_and_has_no_lag() {
+    let mut alone = coordinator_of(|_| {});
+    commit(&mut alone, 2, 0);
+    for (days, lags) in [(6, 2), (400, 0)] {
+        days_pass(&mut alone, days);
+        assert_eq!(committed(&mut alone), 7);
+        assert_eq!(
+            alone.node.offsets_seen(alone.now.wall, None, 10).len(),
+            lags
+        );
+    }
+}
+
+#[test]
 fn the_retention_time_of_an_old_offset_commit_replaces_the_brokers() {
-    for days in [2, 30] {
-        let mut alone = coordinator();
+    for (days, keeps_offsets) in [(2, true), (2, false), (30, false)] {
+        let mut alone = coordinator_of(|config| config.keeps_offsets = keeps_offsets);
         let Body::OffsetCommit(mut request) = commit_request(1, "") else {
             panic!("not an OffsetCommit request");
         };
@@ -413,7 +434,7 @@ fn nothing_expires_while_a_coordinator_reads_its_log() {
     let mut alone = coordinator();
     // More than is read at a time, twice: the older is all that is known of at first.
     assert_eq!(commit(&mut alone, 20, 4000), [0]);
-    alone.now.wall.0 += 8 * DAY_MS;
+    alone.pass_until(alone.now.wall.0 + 8 * DAY_MS);
     assert_eq!(commit(&mut alone, 20, 4000), [0]);
     alone.elect("__consumer_offsets", -1);
     alone.reads_late = true;
@@ -516,7 +537,7 @@ fn offsets_are_kept_as_long_as_said_from_when_a_group_was_left() {
     commit(&mut alone, 1, 0);
     let id = join(&mut alone, "", 10);
     let member_id = joined(&mut alone, id).member_id;
-    alone.now.wall.0 += 8 * DAY_MS;
+    alone.pass_until(alone.now.wall.0 + 8 * DAY_MS);
     let leave = LeaveGroupRequest {
         group_id: GROUP,
         member_id,

@@ -170,7 +170,7 @@ fn sole_voter(factor: Option<&str>, brokers: i32) -> Alone {
 #[test]
 fn a_sole_voter_lowers_the_factor_only_for_lack_of_brokers() {
     for (factor, brokers, expected) in [
-        (Some("3"), 1, Some((1, "1"))),
+        (Some("3"), 1, Some((1, "unset"))),
         (Some("3"), 2, None),
         (Some("3"), 4, Some((3, "2"))),
         (None, 2, Some((2, "2"))),
@@ -182,7 +182,7 @@ fn a_sole_voter_lowers_the_factor_only_for_lack_of_brokers() {
         let found = topic.map(|topic| {
             (
                 topic.partitions[0].replicas.len(),
-                &*topic.configs["min.insync.replicas"],
+                (topic.configs.get("min.insync.replicas")).map_or("unset", |it| it),
             )
         });
         assert_eq!(found, expected, "{factor:?} with {brokers} brokers");

@@ -75,7 +75,7 @@ fn produce(alone: &mut Alone, topic: &str, records: usize) {
 fn all_offsets(alone: &Alone, piece: usize) -> Vec<OffsetSeen> {
     let mut all: Vec<OffsetSeen> = Vec::new();
     loop {
-        let seen = alone.node.offsets_seen(all.last(), piece);
+        let seen = alone.node.offsets_seen(alone.now.wall, all.last(), piece);
         assert!(seen.len() <= piece);
         if seen.is_empty() {
             return all;
@@ -87,7 +87,7 @@ fn all_offsets(alone: &Alone, piece: usize) -> Vec<OffsetSeen> {
 #[test]
 fn pieces_show_everything_once() {
     let alone = with_groups();
-    let whole = alone.node.offsets_seen(None, usize::MAX);
+    let whole = alone.node.offsets_seen(alone.now.wall, None, usize::MAX);
     assert_eq!(whole.len(), GROUPS.len() * 5);
     let coordinators: Vec<LogId> = whole.iter().map(|seen| seen.coordinator).collect();
     assert_ne!(

@@ -6,7 +6,7 @@ use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::generated::FetchRequest;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use highwater_core::{
-    BrokerId, Effect, ErrorCode, Event, FlushPolicy, Offset, SegmentOp, Sign, TimerId, Wall,
+    BrokerId, Effect, ErrorCode, Event, FlushPolicy, Offset, SegmentOp, Sign, TimerId,
 };
 
 use crate::alone::{Alone, create_with, delete_below, produce_batch, produce_of};
@@ -64,15 +64,15 @@ fn what_is_too_old_goes() {
         config.segment_bytes = 100;
         config.retention_ms = 1_000;
     });
-    alone.now.wall = Wall(8_500);
+    alone.pass_until(8_500);
     // The first has no time, and goes by when it came.
     for timestamp in [-1, 5_000, 8_000, 9_500] {
         produce(&mut alone, 50, timestamp);
     }
-    alone.now.wall = Wall(9_400);
+    alone.pass_until(9_400);
     alone.fire(TimerId::Retention);
     assert_eq!(bounds(&alone), (0, 4));
-    alone.now.wall = Wall(10_000);
+    alone.pass_until(10_000);
     alone.fire(TimerId::Retention);
     assert_eq!(bounds(&alone), (3, 4));
     assert_eq!(alone.trimmed.len(), 3, "with their files");
@@ -85,11 +85,11 @@ fn what_has_no_time_is_not_kept_for_ever() {
         config.retention_ms = 1_000;
     });
     for wall in [5_000, 5_500] {
-        alone.now.wall = Wall(wall);
+        alone.pass_until(wall);
         produce(&mut alone, 50, -1);
     }
     for (wall, start) in [(6_000, 0), (6_200, 1), (7_000, 2)] {
-        alone.now.wall = Wall(wall);
+        alone.pass_until(wall);
         alone.fire(TimerId::Retention);
         assert_eq!(bounds(&alone), (start, 2), "at {wall}");
     }
@@ -241,7 +241,7 @@ fn what_is_compacted_and_nothing_else_is_kept() {
         };
         alone.ask(9, produce_of(record, -1, 1000, &[("compacted", 0)]));
     }
-    alone.now.wall = Wall(10_000);
+    alone.pass_until(10_000);
     alone.fire(TimerId::Retention);
     assert_eq!(bounds_of(&alone, "compacted"), (0, 3));
 }
@@ -262,7 +262,7 @@ fn what_is_left_of_a_log_for_followers_begins_with_a_batch() {
 fn a_limit_of_nothing_is_a_limit() {
     let mut alone = Alone::with(|config| config.retention_ms = 0);
     produce(&mut alone, 50, 0);
-    alone.now.wall = Wall(1);
+    alone.pass_until(1);
     alone.fire(TimerId::Retention);
     assert_eq!(bounds(&alone), (1, 1));
 }
@@ -271,7 +271,7 @@ fn a_limit_of_nothing_is_a_limit() {
 fn a_segment_is_kept_as_long_as_its_last_record() {
     let mut alone = Alone::with(|config| config.retention_ms = 1_000);
     for now in [0, 900, 1_800] {
-        alone.now.wall = Wall(now);
+        alone.pass_until(now);
         produce(&mut alone, 50, now);
         alone.fire(TimerId::Retention);
     }
@@ -283,7 +283,7 @@ fn retention_stops_if_the_metadata_is_older_than_the_logs() {
     let mut alone = Alone::with(|config| config.retention_ms = 1_000);
     produce(&mut alone, 50, 0);
     alone.take(Event::Found(Sign::NewerLogs));
-    alone.now.wall = Wall(10_000);
+    alone.pass_until(10_000);
     alone.fire(TimerId::Retention);
     assert_eq!(bounds(&alone), (0, 1));
 }
@@ -292,7 +292,7 @@ fn retention_stops_if_the_metadata_is_older_than_the_logs() {
 fn retention_waits_until_the_loss_of_later_metadata_is_accepted() {
     let mut alone = Alone::with(|config| config.retention_ms = 1_000);
     produce(&mut alone, 50, 0);
-    alone.now.wall = Wall(10_000);
+    alone.pass_until(10_000);
     for (is_reported, start) in [(true, 0), (false, 1)] {
         alone.take(Event::Found(Sign::LaterMetadata(is_reported)));
         assert_eq!(

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
+use highwater_core::finding::Kind;
 use highwater_core::metadata::PartitionImage;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
@@ -95,6 +96,21 @@ fn what_found_no_room_is_refused_and_taken_in_once_there_is_some() {
         assert_eq!(produce(&mut alone, 0), Some((0, 0)));
         alone = Alone::new();
     }
+}
+
+#[test]
+fn a_log_is_a_finding_while_it_rejects_writes() {
+    let findings = |alone: &Alone| {
+        let (counts, _) = alone.node.finding_counts();
+        Vec::from_iter(counts.into_iter().filter(|(_, count)| *count > 0))
+    };
+    let mut alone = Alone::new();
+    alone.lack = Some(Lack::Room);
+    assert_eq!(produce(&mut alone, 0), Some((STORAGE, -1)));
+    assert_eq!(findings(&alone), [(Kind::SuspendedReplica, 1)]);
+    alone.lack = None;
+    alone.take(Event::Log(log(&alone), LogEvent::Writable));
+    assert_eq!(findings(&alone), []);
 }
 
 #[test]
@@ -299,6 +315,8 @@ fn a_follower_leaves_the_isr_if_its_truncation_hangs() {
             log_start: 0,
             diverging: Some((epoch, 1)),
             damaged: false,
+            compacted_to: None,
+            arrivals: Vec::new(),
             batches: vec![],
         };
         alone.answer_fetch(OTHER, diverging);
@@ -349,6 +367,8 @@ fn a_follower_without_room_hears_where_its_leader_begins() {
     let told = |alone: &mut Alone, log_start: i64, batches: Vec<Batch>| {
         let part = FetchedPartition {
             damaged: false,
+            compacted_to: None,
+            arrivals: Vec::new(),
             topic_id,
             partition,
             error_code: 0,

@@ -135,7 +135,7 @@ fn a_retry_is_told_the_time_of_the_first_append() {
         sequence: 0,
     };
     for now in [100, 150] {
-        alone.now.wall.0 = now;
+        alone.pass_until(now);
         let reply = alone.ask(
             9,
             crate::alone::produce_batch(crate::alone::one_batch(producer)),
@@ -190,7 +190,7 @@ fn timestamps_lie_within_bounds() {
     for (timestamp, code) in [(60_000, 0), (60_001, refused)] {
         assert_eq!(produce(&mut alone, "early", timestamp, None), code);
     }
-    alone.now.wall.0 = 100_000;
+    alone.pass_until(100_000);
     let hidden = [record(-1, None), record(39_999, None)];
     assert_eq!(produce_all(&mut alone, "late", &hidden).error_code, refused);
 }
@@ -294,7 +294,7 @@ fn what_a_topic_demands_of_records_is_told_when_it_changes() {
 #[test]
 fn a_record_without_a_time_is_not_too_old() {
     let mut alone = Alone::with(|config| config.timestamp_before_ms = 1_000);
-    alone.now.wall.0 = 5_000;
+    alone.pass_until(5_000);
     assert_eq!(produce(&mut alone, "t", -1, None), 0);
 }
 

@@ -207,6 +207,8 @@ fn copy(alone: &mut Alone, topic: &str, batches: impl Iterator<Item = Bytes>) {
         .collect();
     let part = FetchedPartition {
         damaged: false,
+        compacted_to: None,
+        arrivals: Vec::new(),
         topic_id: partition(alone, topic).topic_id,
         partition: 0,
         error_code: 0,

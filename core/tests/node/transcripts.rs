@@ -71,6 +71,7 @@ impl Play {
     /// A coordinator that waits so long for more members to come to a new group.
     fn new(delay_ms: u32) -> Self {
         let mut alone = Alone::with(|config| {
+            config.keeps_offsets = false;
             // What was written is read back batch by batch.
             (config.offsets_partitions, config.read_back_bytes) = (1, 1);
             config.group_initial_rebalance_delay_ms = delay_ms;

@@ -4,6 +4,7 @@ use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
@@ -12,7 +13,7 @@ use super::{act, may_open, pause, sync_wait, tree};
 use crate::errno::{self, error};
 use crate::fault::DiskError;
 use crate::machine::{self, Machine, Shared};
-use crate::{entropy, named, shadow};
+use crate::{clock, entropy, named, shadow};
 
 /// How to open a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -149,8 +150,26 @@ impl File {
         if overwrites_start {
             shadow::report(shadow::Change::Destructive(&self.0.path));
         }
+        if self.0.is_direct.load(Ordering::Relaxed) {
+            self.write_back().await;
+        }
         pause(&self.0.machine).await;
         written.map_err(|e| self.failed("write", e))
+    }
+
+    /// Gives this file's new bytes to a disk with a limited rate, and waits until it has stored them.
+    async fn write_back(&self) {
+        let until = {
+            let mut machine = machine::lock(&self.0.machine);
+            let Some(rate) = machine.disk_rate.filter(|_| !shadow::is_active()) else {
+                return;
+            };
+            let micros = tree::lock(&self.0.file).take_dirty_bytes() * 1_000_000 / rate.max(1);
+            machine.disk_busy_until =
+                machine.disk_busy_until.max(clock::mono()) + Duration::from_micros(micros);
+            machine.disk_busy_until
+        };
+        clock::sleep_until(until).await;
     }
 
     fn write_now(&self, position: u64, parts: &[IoSlice<'_>]) -> io::Result<()> {
@@ -245,6 +264,7 @@ impl File {
     /// again over the same bytes. The next sync through each other file that was open then fails too.
     pub async fn sync(&self) -> io::Result<()> {
         let mark = tree::lock(&self.0.file).mark();
+        self.write_back().await;
         let has_succeeded = sync_wait(&self.0.machine).await;
         let mut inode = tree::lock(&self.0.file);
         if has_succeeded {

@@ -59,6 +59,8 @@ pub(crate) struct Inode {
     durable: Vec<u8>,
     pending: Vec<Pending>,
     next: u64,
+    /// The first change that a disk with a limited rate has not been given.
+    dirty_from: u64,
     /// The file has blocks up to here, even if it is shorter.
     allocated: u64,
     /// The fsyncs that have failed. Each open file reports them once, as on Linux.
@@ -156,6 +158,13 @@ impl Inode {
     /// Where a sync that starts now ends: it covers the changes with smaller numbers.
     pub(crate) fn mark(&self) -> u64 {
         self.next
+    }
+
+    /// Returns the bytes that were written since the last call, and are not durable.
+    pub(crate) fn take_dirty_bytes(&mut self) -> u64 {
+        let from = std::mem::replace(&mut self.dirty_from, self.next);
+        let dirty = self.pending.iter().rev().take_while(|it| it.number >= from);
+        dirty.map(|pending| pending.change.len()).sum()
     }
 
     /// A sync succeeded: what it covered is durable, in the order it was issued; what is doomed stays behind.

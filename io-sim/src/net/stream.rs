@@ -225,6 +225,12 @@ impl Reader {
                 }
             }
         }
+        if let Some((from, sent)) = self.origin
+            && let Some(delay) = machine::here(|machine| machine.link_delays.get(&from).copied())
+            && sent + delay > clock::mono()
+        {
+            clock::sleep_until(sent + delay).await;
+        }
         self.socket.fuse.undelayed().await;
         if !self.socket.fuse.released().await {
             return Err(named("read from", self.peer, ErrorKind::ConnectionReset));

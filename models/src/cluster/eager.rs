@@ -2,6 +2,7 @@
 //! no difference to anybody when it happens. Some of it narrows what is looked at, and its rule says so.
 
 use highwater_core::api::Reply;
+use highwater_core::log::plans_of;
 use highwater_core::metadata::Record;
 use highwater_core::replica::{self, Partition};
 use highwater_core::wire::Records;
@@ -165,6 +166,7 @@ impl Cluster {
             TimerId::Stored(leader) => self.is_up(*leader),
             // There is something to tell a follower.
             TimerId::Park(request) => is_of_peer(request.conn) && self.rigs[&id].is_due(timer),
+            TimerId::Backpressure => self.rigs[&id].is_due(timer),
             TimerId::InSync => true,
             _ => false,
         }
@@ -181,8 +183,12 @@ fn answer(rig: &Rig, reply: Reply) -> Answer {
             let rows = response.responses.iter_mut();
             for row in rows.flat_map(|topic| &mut topic.partitions) {
                 if let Some(Records::External { token, .. }) = row.records {
-                    let bytes = rig.read_plan(reply.plans[token as usize].clone());
-                    row.records = Some(Records::Inline(bytes));
+                    let mut bytes = Vec::new();
+                    for plan in &reply.plans[plans_of(&reply.plans, token)] {
+                        // After a plan that ends early, the follower ignores the rest.
+                        bytes.extend_from_slice(&rig.read_plan(plan.clone()));
+                    }
+                    row.records = Some(Records::Inline(bytes.into()));
                 }
             }
             Answer::Fetch(Fetched::from_response(response))

@@ -112,6 +112,17 @@ pub(super) fn let_in(effort: Effort) -> Report {
     after(Begins::Apart, "replicas-let-in", bounds, effort)
 }
 
+/// The leader holds its high watermark back for a follower, while a timeout may end the hold, and the leader is fenced.
+pub(super) fn joining(effort: Effort) -> Report {
+    let bounds = Bounds {
+        batches: 2,
+        elections: 1,
+        join_timeouts: 1,
+        ..Bounds::default()
+    };
+    after(Begins::Trailing, "replicas-joining", bounds, effort)
+}
+
 /// A broker can write nothing for a while: its log is cut back, opened again, and led on in the same epoch.
 pub(super) fn lacks(effort: Effort) -> Report {
     let bounds = Bounds {

@@ -22,6 +22,19 @@ pub(super) fn of(model: &Replicas) -> Vec<Property<Replicas>> {
             },
         ));
     }
+    if model.begins == Begins::Trailing {
+        properties.extend([
+            Property::always(
+                "a follower that keeps up joins",
+                |model: &Replicas, world: &World| {
+                    !fingerprint(world).is_multiple_of(model.rests) || world.joins_under_load()
+                },
+            ),
+            Property::sometimes("the high watermark is held", |_, world: &World| {
+                world.is_held()
+            }),
+        ]);
+    }
     properties.extend(seen(model));
     properties
 }

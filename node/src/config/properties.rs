@@ -90,6 +90,16 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     )?;
     boolean(
         pairs,
+        "acks.one.waits.for.isr",
+        &mut to.config.acks_one_waits_for_isr,
+    )?;
+    boolean(
+        pairs,
+        "log.retention.counts.arrival",
+        &mut to.config.retention_counts_arrival,
+    )?;
+    boolean(
+        pairs,
         "auto.replica.rebalance.enable",
         &mut to.config.auto_replica_rebalance,
     )?;
@@ -153,6 +163,7 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     let mut minutes = to.config.offsets_retention_ms / MINUTE_MS;
     number(pairs, "offsets.retention.minutes", POSITIVE, &mut minutes)?;
     to.config.offsets_retention_ms = minutes * MINUTE_MS;
+    to.config.keeps_offsets &= pairs.get("offsets.retention.minutes").is_none();
     number(
         pairs,
         "offsets.retention.check.interval.ms",

@@ -194,6 +194,9 @@ impl Settings {
         let mut config = Config::new(BrokerId(1), "localhost", 0);
         config.settings = crate::config::properties::defaults();
         config.inherits_min_isr = true;
+        config.replication_factor = highwater_core::metadata::DEFAULT_REPLICAS;
+        config.acks_one_waits_for_isr = true;
+        config.retention_counts_arrival = true;
         config.validates_compressed_batches = true;
         config.remote_delete_delay_ms = 24 * 3_600_000;
         (

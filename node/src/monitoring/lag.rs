@@ -44,7 +44,8 @@ impl View {
         while lags.len() < most {
             let after = lags.last().map(|lag| lag.at.clone());
             let piece = PIECE.min(most - lags.len());
-            let seen = self.look(move |node| node.offsets_seen(after.as_ref(), piece));
+            let now = highwater_core::Wall(clock::wall_ms());
+            let seen = self.look(move |node| node.offsets_seen(now, after.as_ref(), piece));
             let seen = seen.await?;
             if seen.is_empty() {
                 break;

@@ -60,9 +60,13 @@ impl Files {
             0 => ErrorCode::KafkaStorageError,
             _ => ErrorCode::None,
         };
+        // One log's segments must not take the descriptors of the following logs.
+        let reserved = descriptors / 2;
         let mut refused = BTreeMap::new();
         for (at, plan) in reply.plans.iter().enumerate() {
-            if descriptors == 0 && !storage.is_pinned(plan.log, plan.segment) {
+            if plan.continues && (descriptors <= reserved || refused.contains_key(&(at - 1)))
+                || descriptors == 0 && !storage.is_pinned(plan.log, plan.segment)
+            {
                 refused.insert(at, omitted);
                 continue;
             }

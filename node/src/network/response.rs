@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::api::{FetchReply, RecordsResponse, Response};
-use highwater_core::log::Aborted;
+use highwater_core::log::{Aborted, ReadPlan, plans_of};
 use highwater_core::wire::generated::{
     FetchRequest, ResponseHeader, ShareFetchRequest, ShareFetchResponse,
 };
 use highwater_core::wire::{Message, Records, Request as _, Writer, frame};
-use highwater_core::{ErrorCode, LogId};
+use highwater_core::{ErrorCode, LogEvent, LogId};
 
 use super::fetch_files::Files;
 use super::joined_writer::{COPIED, JOINED, JoinedWriter, is_copied};
@@ -169,13 +169,17 @@ impl RecordSender<'_> {
         let sending = async {
             // Another connection may yet open a file that has failed here.
             let mut opened = Vec::from_iter(segments.iter().map(|lent| lent.file.get()));
-            if !indexes.is_empty() {
-                list(&mut reply, &read_aborted(&indexes, &mut opened).await);
-            }
-            let found = self
+            let mut found = self
                 .ranges
                 .resolve(&reply.plans, |at| opened[at], lookups, reply.max_bytes)
                 .await?;
+            if !indexes.is_empty() {
+                list(
+                    &mut reply,
+                    &read_aborted(&indexes, &mut opened, &mut found).await,
+                );
+            }
+            report_throttled(&reply.plans, &found, &completions);
             refuse_unreadable(&mut reply, &found, &opened, &completions);
             let bytes = found.iter().flatten().map(Extent::len).sum::<u64>()
                 + inline_bytes(&mut reply.response);
@@ -238,23 +242,41 @@ fn take_large_inline(response: &mut impl RecordsResponse, first_token: usize) ->
     taken
 }
 
-/// Reads the aborted transactions that only files know, by the numbers of their plans. A plan whose index cannot be read loses its file in
-/// `opened`, so that its partition gets an error and no records.
+/// Reads the aborted transactions that only files know, by the numbers of their plans. Only plans with records need them, so the response's
+/// size limits their memory too. A plan whose index cannot be read loses its file and its extent, so that its partition gets an error.
 async fn read_aborted(
     indexes: &[(usize, Indexes)],
     opened: &mut [Option<&OpenSegment>],
+    extents: &mut [Option<Extent>],
 ) -> BTreeMap<usize, Vec<Aborted>> {
     let mut found = BTreeMap::new();
     for (plan, indexes) in indexes {
+        if extents[*plan].as_ref().is_none_or(|it| it.range.is_empty()) {
+            continue;
+        }
         match indexes.read().await {
             Ok(aborted) => _ = found.insert(*plan, aborted),
             Err(error) => {
                 tracing::warn!(event = "txn_index_read_failed", %error, "cannot read a transaction index; the client will retry the fetch");
-                opened[*plan] = None;
+                (opened[*plan], extents[*plan]) = (None, None);
             }
         }
     }
     found
+}
+
+/// Tells the core the real size of what its replication throttle covers, before the follower can fetch again.
+fn report_throttled(
+    plans: &[ReadPlan],
+    found: &[Option<Extent>],
+    completions: &Sender<Completion>,
+) {
+    for (plan, extent) in plans.iter().zip(found) {
+        if let Some(extent) = extent.as_ref().filter(|_| plan.is_throttled) {
+            let event = LogEvent::ThrottledBytesSent(extent.len());
+            let _ = completions.send(Completion::Log(plan.log, event));
+        }
+    }
 }
 
 /// Of plans for which no range was `found`, the reader is told, and the core.
@@ -266,8 +288,8 @@ fn refuse_unreadable(
 ) {
     let mut refused = BTreeMap::new();
     for at in (0..found.len()).filter(|at| found[*at].is_none()) {
-        // A failed open has been reported, and may only mean that descriptors ran out.
-        if opened[at].is_some() {
+        // A failed open has been reported, and may only mean that descriptors ran out. The next fetch begins with a continuation.
+        if opened[at].is_some() && !reply.plans[at].continues {
             let _ = completions.send(Unreadable::at(&reply.plans[at]).event());
         }
         refused.insert(at, ErrorCode::KafkaStorageError);
@@ -278,20 +300,23 @@ fn refuse_unreadable(
 async fn send_fetch(
     writer: &mut SocketWriter,
     asked: Asked,
-    reply: FetchReply<impl RecordsResponse>,
+    mut reply: FetchReply<impl RecordsResponse>,
     files: Vec<PinnedFile>,
     extents: Vec<Extent>,
     unsent: &ResponseBudget,
     sent: &mut Sent,
 ) -> io::Result<()> {
-    let blame = |token: u32, error| Unreadable::at(&reply.plans[token as usize]).blame(error);
-    let mut response = reply.response;
-    set_lengths(&mut response, &extents);
+    set_lengths(&mut reply, &extents);
+    let FetchReply {
+        mut response,
+        plans,
+        ..
+    } = reply;
     response.finish(asked.version);
     let remote = take_large_inline(&mut response, extents.len());
     let mut encoded = encode(asked, |w, version| response.encode(w, version))?;
     sent.errors = encoded.take_errors();
-    let logs = reply.plans.iter().map(|plan| plan.log);
+    let logs = plans.iter().map(|plan| plan.log);
     sent.records = logs.zip(extents.iter().map(Extent::len)).collect();
     let len = encoded.len() as u64;
     let (bytes, gaps) = encoded.into_parts();
@@ -315,9 +340,14 @@ async fn send_fetch(
         let token = gap.token as usize;
         if token >= extents.len() {
             writer.write(&remote[token - extents.len()]).await?;
-        } else if let Some(pinned) = files[token].take() {
-            let sent = writer.write_records(pinned.file.open().await?, &extents[token]);
-            sent.await.map_err(|error| blame(gap.token, error))?;
+            continue;
+        }
+        for at in plans_of(&plans, gap.token) {
+            if let Some(pinned) = files[at].take() {
+                let sent = writer.write_records(pinned.file.open().await?, &extents[at]);
+                sent.await
+                    .map_err(|error| Unreadable::at(&plans[at]).blame(error))?;
+            }
         }
     }
     writer.write(&bytes[from..]).await?;
@@ -373,10 +403,11 @@ fn encode(
     Ok(w)
 }
 
-fn set_lengths(response: &mut impl RecordsResponse, extents: &[Extent]) {
-    for (_, records) in response.rows() {
+fn set_lengths(reply: &mut FetchReply<impl RecordsResponse>, extents: &[Extent]) {
+    for (_, records) in reply.response.rows() {
         if let Some(Records::External { token, len }) = records {
-            *len = extents[*token as usize].len() as u32;
+            let extents = &extents[plans_of(&reply.plans, *token)];
+            *len = extents.iter().map(Extent::len).sum::<u64>() as u32;
         }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 
 use highwater_batches::Options;
 use highwater_core::api::{Reply, Response};
+use highwater_core::balance::DiskSpace;
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
@@ -12,6 +13,7 @@ use highwater_core::{Effect, ErrorCode, Event as CoreEvent, Fault, Notice, Segme
 
 use super::{Shard, now};
 use crate::config::properties;
+use crate::io::task;
 use crate::network::response::Answer;
 use crate::network::security::Audit;
 use crate::quorum::older_cluster;
@@ -191,6 +193,15 @@ impl Shard {
                 let _ = self
                     .quorum
                     .send(highwater_raft::Event::ChangeVoters(id, change));
+            }
+            Effect::MeasureDisk => {
+                let (space, events) = (self.storage.disk_space(), self.own.events.clone());
+                task::spawn(async move {
+                    if let Ok(space) = space.await {
+                        let (free, total) = (space.free, space.all);
+                        _ = events.send(CoreEvent::DiskMeasured(DiskSpace { free, total }));
+                    }
+                });
             }
             Effect::Yield => {
                 let _ = self.quorum.send(highwater_raft::Event::Yield);

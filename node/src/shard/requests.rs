@@ -130,7 +130,7 @@ impl Shard {
         match Files::pin(&self.storage, &mut reply, origin, &self.unsent) {
             Some(mut files) => {
                 let lookups = reply.plans.iter().enumerate().filter_map(|(at, plan)| {
-                    Some((at, self.storage.lookup_for_fetch(plan, origin, &self.node)?))
+                    Some((at, self.storage.lookup_for_fetch(plan, &self.node)?))
                 });
                 files.lookups.extend(lookups);
                 self.answer(id, answer(reply, files));

@@ -9,6 +9,7 @@ use highwater_core::log::{Compaction, Epochs, Segment, Source, ending_within};
 use highwater_core::{LogEvent, LogId, Offset};
 
 use super::free_space::may_compact;
+use super::sync_state::MAX_DEFERRED_BYTES;
 use super::{Indexes, SegmentSource};
 use crate::io::disk::{self, File, Open};
 use crate::io::entropy;
@@ -17,10 +18,6 @@ use crate::storage::Completion;
 
 /// Ends of the names of files that are not whole yet.
 pub(super) const UNFINISHED: &str = ".cleaned";
-
-/// Bytes that are written between two syncs. One large sync at the end would hold up those of all logs, and a log that waits too long
-/// for its own takes in nothing.
-const UNSYNCED: u64 = 8 << 20;
 
 /// A log to be compacted.
 #[derive(Debug)]
@@ -121,6 +118,9 @@ impl Work {
             };
             let _ = completions.send(Completion::Log(log, event));
         }
+        if stayed.has_undecoded() {
+            let _ = completions.send(Completion::Log(log, LogEvent::Undecoded));
+        }
         Ok(Some(upto))
     }
 
@@ -198,7 +198,7 @@ impl Work {
                     }
                     file.write_at(position, &[IoSlice::new(&piece)]).await?;
                     position = end;
-                    if position - synced >= UNSYNCED {
+                    if position - synced >= MAX_DEFERRED_BYTES {
                         file.sync().await?;
                         synced = position;
                     }

@@ -98,7 +98,7 @@ impl Storage {
             }) => {
                 // The copy has no spare capacity, and reuses the memory that the backlog frees in this thread's malloc arena.
                 recovered.segments = recovered.segments.clone();
-                self.logs.set_open(id, &folder, recovered.segments.end());
+                self.logs.set_open(id, &folder);
                 Some(LogEvent::Opened(recovered))
             }
             Err(fault) => {

@@ -112,7 +112,7 @@ impl LogFiles {
             .await
     }
 
-    /// Fsyncs and closes the segments in the background, because the space of a deleted file is freed only once it is closed.
+    /// Fsyncs and closes the segments in the background. The space of a deleted file is freed only once it is closed.
     pub(super) fn release(
         self: &Arc<Self>,
         threads: &Pool,

@@ -42,6 +42,7 @@ mod quarantined;
 pub(crate) mod ranges;
 mod read;
 mod reader;
+mod recent;
 mod recover;
 mod removal;
 mod reservation;
@@ -58,7 +59,6 @@ mod trim;
 mod trimmed;
 mod txn_index;
 mod unrecovered;
-mod verified;
 mod write;
 mod write_behind;
 
@@ -278,8 +278,9 @@ impl Storage {
     ///
     /// # Errors
     /// If the file system cannot tell.
-    pub(crate) fn disk_space(&self) -> impl Future<Output = io::Result<disk::Room>> {
-        disk::room(&self.options.data)
+    pub(crate) fn disk_space(&self) -> impl Future<Output = io::Result<disk::Room>> + use<> {
+        let data = self.options.data.clone();
+        async move { disk::room(&data).await }
     }
 
     /// Returns what is notified when the last checkpoint is written.

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use highwater_core::SegmentId;
 
 use super::tail::Tail;
-use super::verified::Verified;
 use crate::io::disk::File;
 
 /// A segment as its readers see it: its file, followed by the log's tail.
@@ -16,18 +15,11 @@ pub(crate) struct OpenSegment {
     id: SegmentId,
     file: File,
     tail: Arc<Tail>,
-    /// A truncation opens the segment again, and so starts with none.
-    pub(super) verified: Verified,
 }
 
 impl OpenSegment {
     pub(super) fn new(id: SegmentId, file: File, tail: Arc<Tail>) -> Self {
-        Self {
-            id,
-            file,
-            tail,
-            verified: Verified::default(),
-        }
+        Self { id, file, tail }
     }
 
     /// Returns the file, which may lack the segment's [`Self::buffered`] bytes.

@@ -78,7 +78,8 @@ impl std::error::Error for Unreadable {}
 /// What it takes to find and verify the batches of a plan.
 #[derive(Debug, Default)]
 pub(crate) struct Lookup {
-    pub(super) check: Option<Check>,
+    /// The verification that the batches must pass before they are sent.
+    pub(super) check: Option<Scrub>,
     pub(super) index: Option<IndexFile>,
     /// Leading batches whose records are all older may be skipped.
     pub(crate) timestamp: Option<i64>,
@@ -92,36 +93,7 @@ impl Lookup {
         let Some(index) = &self.index else {
             return Ok(());
         };
-        let scrub = self.check.as_mut().map(|check| &mut check.scrub);
-        Box::pin(index.seek(plan, self.timestamp, scrub, file)).await
-    }
-}
-
-/// The verification that the batches of a plan must pass before they are sent.
-#[derive(Debug)]
-pub(super) struct Check {
-    pub(super) scrub: Scrub,
-    /// Bytes that have passed before need not pass again.
-    pub(super) is_once_enough: bool,
-}
-
-impl Check {
-    /// Returns the intact part of the batches that a walk from position `near` has `found`.
-    async fn run(self, near: u64, found: Range, file: &OpenSegment) -> io::Result<Range> {
-        // From `near` on, because a corrupt header before the range could have made the walk skip batches.
-        if self.is_once_enough
-            && file.verified.contains(Range {
-                start: near,
-                ..found
-            })
-        {
-            return Ok(found);
-        }
-        let intact = intact_part(found, Some(self.scrub), file).await?;
-        if !intact.is_empty() {
-            file.verified.insert(intact);
-        }
-        Ok(intact)
+        Box::pin(index.seek(plan, self.timestamp, self.check.as_mut(), file)).await
     }
 }
 
@@ -177,7 +149,8 @@ pub(crate) struct Ranges {
 
 impl Ranges {
     /// Walks the plans to exact ranges, together at most `max_bytes` but for a first batch of any size. There is none where a file does not have
-    /// what was written to it, or does not give it: that is no reason to keep others from their reader.
+    /// what was written to it, or does not give it: that is no reason to keep others from their reader. Nor is there one for a plan that
+    /// continues another, unless the two ranges join.
     pub(crate) async fn resolve<'a>(
         &mut self,
         plans: &[ReadPlan],
@@ -188,10 +161,17 @@ impl Ranges {
         let mut left = max_bytes;
         let mut nothing_yet = true;
         let mut misfits = 0;
+        // The bytes that the next plan may add, if it continues the last one.
+        let mut left_of_log = None;
         let mut extents = Vec::with_capacity(plans.len());
         let ends = std::mem::take(&mut self.ends);
         for (at, plan) in plans.iter().enumerate() {
-            let Some(file) = file_of(at) else {
+            let max_bytes = match plan.continues {
+                true => left_of_log,
+                false => Some(plan.max_bytes),
+            };
+            left_of_log = None;
+            let Some((file, max_bytes)) = file_of(at).zip(max_bytes) else {
                 extents.push(None);
                 continue;
             };
@@ -201,7 +181,7 @@ impl Ranges {
             }
             let within = ReadPlan {
                 at_least_one: plan.at_least_one && nothing_yet,
-                max_bytes: plan.max_bytes.min(left),
+                max_bytes: max_bytes.min(left),
                 ..plan.clone()
             };
             let lookup = lookups.remove(&at).unwrap_or_default();
@@ -218,10 +198,13 @@ impl Ranges {
                 self.ends.insert(plan.log, (plan.segment, range.end));
             }
             misfits += usize::from(!nothing_yet && range.is_empty() && left < plan.max_bytes);
+            let len = u32::try_from(range.len()).unwrap_or(u32::MAX);
+            left_of_log =
+                (len > 0 && range.end == plan.bound).then(|| max_bytes.saturating_sub(len));
             let shares_limit = true;
             mutant!(MaxBytesForEach => shares_limit = false);
             if shares_limit {
-                left = left.saturating_sub(u32::try_from(range.len()).unwrap_or(u32::MAX));
+                left = left.saturating_sub(len);
             }
             nothing_yet &= range.is_empty();
         }
@@ -254,18 +237,15 @@ async fn find(
         if next.is_some_and(|next| next.base_offset == plan.from) {
             plan.near = end;
             if let Some(check) = &mut lookup.check {
-                check.scrub.start_at(end);
+                check.start_at(end);
             }
         }
     }
     lookup.seek(&mut plan, file).await?;
-    let (near, max_bytes) = (plan.near, plan.max_bytes);
+    let max_bytes = plan.max_bytes;
     let mut steps = Walk::new(plan, max_bytes);
     let found = walk(&mut steps, file).await?;
-    let mut range = match lookup.check {
-        Some(check) => check.run(near, found, file).await?,
-        None => found,
-    };
+    let mut range = intact_part(found, lookup.check, file).await?;
     if steps.is_lost() || range.is_empty() && !found.is_empty() {
         return Ok(None);
     }

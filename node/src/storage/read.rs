@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use highwater_batches::{any_compressed, uncompressed};
-use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Scrub};
 use highwater_core::mutant;
 use highwater_core::records::{HEADER_LEN, Header, Range, Walk};
@@ -13,7 +12,7 @@ use highwater_core::share::{Scan, Scanned};
 use highwater_core::{Fault, LogEvent, LogId, Node, ReadId, SegmentId};
 
 use super::exhaustion::RETRY_BACKOFF;
-use super::ranges::{Check, Lookup, Unreadable, intact_part, walk};
+use super::ranges::{Lookup, Unreadable, intact_part, walk};
 use super::{Completion, InUse, LazyFile, OpenSegment, SegmentSource, Storage, lack};
 use crate::io::{buggify_delay, clock, task};
 use crate::runtime::Sender;
@@ -48,59 +47,27 @@ impl Storage {
         self.completions.clone()
     }
 
-    /// Returns the check that a read must pass, unless this process wrote its batches and knows of no corruption in the log.
-    ///
-    /// Recovery does not read below the checkpoint, and the scrubber may come hours after a restarted replica is elected.
+    /// Returns the check that a read must pass, unless its batches were just appended to a log without known corruption.
     fn check_for(&self, plan: &ReadPlan, node: &Node) -> Option<Scrub> {
         let partition = node.partition(plan.log)?;
-        let is_needed = plan.from < self.logs.recovered_end(plan.log) || partition.is_corrupt();
+        let recent = &self.logs.get(plan.log)?.recent;
+        let is_needed = !recent.cover(clock::mono(), plan.from) || partition.is_corrupt();
         mutant!(RecoveredBatchesUnverified => is_needed = false);
         partition.log().filter(|_| is_needed)?.scrub_for(plan)
     }
 
-    /// Returns what a read of the core needs beside its plan.
+    /// Returns what a read needs beside its plan.
     pub(crate) fn lookup_for(&self, plan: &ReadPlan, node: &Node) -> Lookup {
         Lookup {
-            check: self.check_for(plan, node).map(|scrub| Check {
-                scrub,
-                is_once_enough: false,
-            }),
+            check: self.check_for(plan, node),
             index: self.index_file(plan.log, plan.segment, node),
             ..Lookup::default()
         }
     }
 
     /// Returns what a fetch needs beside its plan, or `None` if that is nothing.
-    pub(crate) fn lookup_for_fetch(
-        &self,
-        plan: &ReadPlan,
-        origin: Origin,
-        node: &Node,
-    ) -> Option<Lookup> {
-        let (check, index) = (
-            self.check_for_fetch(plan, origin, node),
-            self.index_file(plan.log, plan.segment, node),
-        );
-        (check.is_some() || index.is_some()).then_some(Lookup {
-            check,
-            index,
-            ..Lookup::default()
-        })
-    }
-
-    /// Like [`Self::check_for`], and also verifies the committed batches that a follower copies to catch up. The follower would reject a
-    /// corrupt one for ever, and cannot tell the leader why.
-    fn check_for_fetch(&self, plan: &ReadPlan, origin: Origin, node: &Node) -> Option<Check> {
-        let partition = node.partition(plan.log)?;
-        let scrub = if origin == Origin::Broker && plan.from < partition.hw() {
-            partition.log()?.scrub_for(plan)
-        } else {
-            self.check_for(plan, node)
-        }?;
-        Some(Check {
-            scrub,
-            is_once_enough: origin == Origin::Client && !partition.is_corrupt(),
-        })
+    pub(crate) fn lookup_for_fetch(&self, plan: &ReadPlan, node: &Node) -> Option<Lookup> {
+        Some(self.lookup_for(plan, node)).filter(|it| it.check.is_some() || it.index.is_some())
     }
 
     /// Starts a read of the core.
@@ -122,7 +89,9 @@ impl Storage {
                 }
                 Err(error) => {
                     tracing::error!(event = "log_read_failed", %error, log = id.0, "failed to read a log; see docs/troubleshooting.md#failed-replicas");
-                    Completion::Log(id, LogEvent::Failed(Fault::Io))
+                    let _ = completions.send(Completion::Log(id, LogEvent::Failed(Fault::Io)));
+                    // The read keeps its slot in the core until it completes.
+                    Completion::Read(read, Bytes::new())
                 }
             };
             let _ = completions.send(completion);
@@ -170,7 +139,7 @@ impl Storage {
             let file = file.open().await?;
             lookup.seek(&mut plan, file).await?;
             let range = walk(&mut Walk::new(plan, max_bytes), file).await?;
-            let range = intact_part(range, lookup.check.map(|check| check.scrub), file).await?;
+            let range = intact_part(range, lookup.check, file).await?;
             if !has_records {
                 return read_headers(file, range).await;
             }

@@ -13,6 +13,10 @@ use super::parallel::{self, in_parallel};
 use super::reservation::{Counter, Reservation};
 use crate::io::disk::File;
 
+/// The most bytes that the node leaves to one fsync of its own accord. Commits queue behind that fsync, so on a slow disk a large one
+/// would look like a hang.
+pub(super) const MAX_DEFERRED_BYTES: u64 = 2 << 20;
+
 /// Where an fsync runs.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Fsync {

@@ -6,10 +6,11 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use highwater_core::wire::Uuid;
-use highwater_core::{Cut, LogId, Offset};
+use highwater_core::{Cut, LogId};
 
 use super::commit::Uncommitted;
 use super::log_files::LogFiles;
+use super::recent::RecentAppends;
 use super::write::{Offloaded, QueuedAppend};
 
 #[derive(Debug)]
@@ -31,8 +32,6 @@ enum Slot {
 struct Opened {
     /// The name of the log's directory.
     name: Box<OsStr>,
-    /// The log's end when it was opened.
-    recovered_end: Offset,
     directory_id: Option<(u64, u64)>,
     log: OnceLock<Box<OpenLog>>,
 }
@@ -75,6 +74,7 @@ pub(super) struct OpenLog {
     pub(super) files: Arc<LogFiles>,
     /// The appends that are not written yet.
     pub(super) queue: Vec<QueuedAppend>,
+    pub(super) recent: RecentAppends,
     /// The write that another task is doing. The queue waits for it.
     pub(super) offloaded: Option<Offloaded>,
     /// The core waits for an fsync of appends that are not written yet.
@@ -95,6 +95,7 @@ impl OpenLog {
             phase: Phase::Accepting,
             files: Arc::new(LogFiles::new(id, directory)),
             queue: Vec::new(),
+            recent: RecentAppends::default(),
             offloaded: None,
             is_hurried: false,
             uncommitted: Uncommitted::default(),
@@ -155,10 +156,9 @@ impl LogTable {
     }
 
     /// `directory` must be in the data directory.
-    pub(super) fn set_open(&mut self, id: LogId, directory: &Path, recovered_end: Offset) {
+    pub(super) fn set_open(&mut self, id: LogId, directory: &Path) {
         let opened = Opened {
             name: directory.file_name().unwrap_or_default().into(),
-            recovered_end,
             directory_id: crate::io::disk::directory_id(directory),
             log: OnceLock::new(),
         };
@@ -184,13 +184,6 @@ impl LogTable {
     pub(super) fn is_pending(&self, id: LogId) -> bool {
         let slot = self.slot(id);
         matches!(slot, Some(Slot::Opening { .. } | Slot::Truncating { .. }))
-    }
-
-    pub(super) fn recovered_end(&self, id: LogId) -> Offset {
-        match self.slot(id) {
-            Some(Slot::Open(opened)) => opened.recovered_end,
-            _ => 0,
-        }
     }
 
     /// Returns the log if it is open.

@@ -20,7 +20,7 @@ use super::log_files::LogFiles;
 use super::parallel::in_parallel;
 use super::payload::{Payload, Sharing};
 use super::reservation::Reservation;
-use super::sync_state::DescriptorBudget;
+use super::sync_state::{DescriptorBudget, MAX_DEFERRED_BYTES};
 use super::table::{OpenLog, Phase};
 use super::write_behind::{Allocation, WRITE_BYTES, WriteBehind};
 use super::{Completion, InUse, Storage};
@@ -208,6 +208,16 @@ async fn release_allocation(files: &LogFiles) {
     }
 }
 
+/// Returns true if a segment is due for an fsync, although the journal commits its writes.
+fn ends_deferred_bytes(written: &Written) -> bool {
+    let step = match written.payload {
+        None => return false,
+        Some(_) if buggify("small-limits") => 1 << 10,
+        Some(_) => MAX_DEFERRED_BYTES,
+    };
+    written.position / step != (written.position + written.bytes) / step
+}
+
 /// The next step for a log's queue.
 pub(super) enum Step {
     /// The queue is empty, or waits for a write in flight.
@@ -236,6 +246,7 @@ impl Storage {
         {
             if log.queue.is_empty() {
                 self.writer.queued.push(append.log);
+                log.recent.on_append(clock::mono(), append.base_offset);
             }
             let _permits = self.writer.permits.clone();
             log.queue.push(QueuedAppend { append, _permits });
@@ -446,7 +457,17 @@ impl Storage {
             Ok(written) => {
                 let (upto, generation) = written.end;
                 match log.phase {
-                    Phase::Accepting => self.directory.commits.on_written(log, written),
+                    Phase::Accepting => {
+                        if ends_deferred_bytes(&written) {
+                            let writer = &self.writer;
+                            (log.files).release(
+                                &writer.threads,
+                                &writer.descriptors,
+                                &self.completions,
+                            );
+                        }
+                        self.directory.commits.on_written(log, written);
+                    }
                     // A truncation fsyncs all that it keeps.
                     _ => log.uncommitted.files.add(written.segment, &written.file),
                 }

@@ -158,11 +158,12 @@ fn write_notice(note: &Notice) {
                 "an unclean election chose a shorter log, the leader has lost records or has another batch at leader_end, or the logs start at different offsets after a recovery or a restore; quarantining this replica and copying the log from the leader; see docs/troubleshooting.md#quarantined-copies"
             );
         }
-        Notice::CopyRestarted { folder, end } => info!(
+        Notice::CopyRestarted { folder, end, to } => info!(
             event = "copy_restarted",
             folder,
             end,
-            "copying compacted log from the start: the leader has dropped tombstones that the partial copy lacks"
+            to,
+            "truncating partial copy of compacted log: the leader has dropped tombstones or transaction markers that it may need"
         ),
         Notice::LeaderDamaged {
             folder,
@@ -526,6 +527,16 @@ fn write_notice(note: &Notice) {
             event = "share_budget_reached",
             group = group.as_str(),
             "share groups have reached group.share.max.state.bytes, so later records wait; see docs/queues.md#limits"
+        ),
+        Notice::GroupEvicted { group } => tracing::warn!(
+            event = "group_evicted",
+            group = group.as_str(),
+            "deleted the offsets of a long-empty group, because there are too many; see docs/reference/configuration.md#limits-of-groups"
+        ),
+        Notice::ProducerLimitReached { partition } => tracing::warn!(
+            event = "producer_limit_reached",
+            partition = partition.as_str(),
+            "rejecting new idempotent producers until earlier ones have been idle for 15 minutes; reuse producers; see docs/guarantees.md#idempotence-and-transactions"
         ),
         Notice::ShareReadsFail {
             group,

@@ -361,8 +361,12 @@ fn with_test_defaults(cluster: ClusterBuilder) -> ClusterBuilder {
         ("transaction.state.log.num.partitions", 2),
         ("group.initial.rebalance.delay.ms", 0),
         ("broker.heartbeat.interval.ms", 500),
+        // The application may be deployed on Kafka.
+        ("offsets.retention.minutes", 10_080),
     ];
-    let cluster = cluster.set_default("auto.create.topics.enable", "false");
+    let cluster = (cluster.set_default("auto.create.topics.enable", "false"))
+        // The application may be deployed on Kafka.
+        .set_default("acks.one.waits.for.isr", "false");
     defaults.iter().fold(cluster, |cluster, (key, value)| {
         cluster.set_default(key, &value.to_string())
     })

@@ -28,7 +28,8 @@ impl Nemesis<'_> {
         )
     }
 
-    /// Deletes a follower's log, and restarts the partition's leader while the follower copies the log again.
+    /// Deletes a follower's log, and restarts the partition's leader while the follower copies the log again. Sometimes the follower
+    /// crashes then too.
     pub(super) async fn recopy(&self, node: &Machine) {
         if !self.prepare_damage().await {
             return;
@@ -62,6 +63,11 @@ impl Nemesis<'_> {
             {
                 self.terminate(leader).await;
                 leader.restart();
+            }
+            if draw::percent(30) {
+                self.kill(node);
+                clock::sleep(LAST_WORDS).await;
+                node.restart();
             }
         }
         self.await_repair().await;

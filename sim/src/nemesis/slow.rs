@@ -7,9 +7,9 @@ use highwater_io_sim::fault::{self, DiskKnobs};
 use madsim::net::NetSim;
 use madsim::time::timeout;
 
-use super::Nemesis;
+use super::{CatchUpPlan, Nemesis};
 use crate::crowd::Crowd;
-use crate::events::{self, Kind};
+use crate::events::{self, Counts, Kind};
 use crate::library::{draw, timeline};
 use crate::rest;
 use crate::workload::producer::Producer;
@@ -31,15 +31,22 @@ const FALSE_ALARMS: [Kind; 4] = [
     Kind::LeaderStarted,
 ];
 
+/// A scripted run on slow machines, in place of random faults.
+#[derive(Clone, Debug)]
+pub(crate) enum SlowPlan {
+    Failover(FailoverPlan),
+    CatchUp(CatchUpPlan),
+}
+
 /// How slow the machines are.
 #[derive(Clone, Debug)]
-pub(crate) struct SlowPlan {
+pub(crate) struct FailoverPlan {
     fsync_ms: u64,
     round_trip_ms: u64,
     lookup_ms: u64,
 }
 
-impl SlowPlan {
+impl FailoverPlan {
     pub(crate) fn draw() -> Self {
         Self {
             fsync_ms: draw::pick(&[5, 300, 1_000, 1_000]),
@@ -49,9 +56,25 @@ impl SlowPlan {
     }
 }
 
+/// # Errors
+/// If the nodes have reported a failure since the counts were `before`.
+pub(super) fn false_alarm(before: &Counts) -> Result<(), String> {
+    let after = events::counts();
+    let is_new = |kind: &&Kind| after.0[**kind as usize] > before.0[**kind as usize];
+    (FALSE_ALARMS.iter().find(is_new))
+        .map_or(Ok(()), |kind| Err(format!("{kind:?} without a fault")))
+}
+
 impl Nemesis<'_> {
     /// Runs the slow scenario in place of random faults. The machines are fast again afterwards.
     pub(crate) async fn run_slow(&self, crowd: &Crowd<'_>, slow: &SlowPlan) {
+        match slow {
+            SlowPlan::Failover(plan) => self.run_failover(crowd, plan).await,
+            SlowPlan::CatchUp(plan) => self.run_catch_up(plan).await,
+        }
+    }
+
+    async fn run_failover(&self, crowd: &Crowd<'_>, slow: &FailoverPlan) {
         self.begin_fault_phase();
         timeline::fault(format!(
             "fsyncs take {} ms, round trips {} ms and name lookups {} ms",
@@ -102,13 +125,7 @@ impl Nemesis<'_> {
 
         let before = events::counts();
         clock::sleep(STABLE).await;
-        let after = events::counts();
-        if let Some(kind) = FALSE_ALARMS
-            .iter()
-            .find(|&&kind| after.0[kind as usize] > before.0[kind as usize])
-        {
-            return Err(format!("{kind:?} without a fault"));
-        }
+        false_alarm(&before)?;
 
         let controller = self
             .cluster

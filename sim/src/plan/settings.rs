@@ -5,11 +5,13 @@ use highwater_core::FlushPolicy;
 use highwater_io_sim::{fault, store};
 
 use super::{Feature, Plan};
+use crate::exclusions::Exclusion;
 use crate::inside;
 use crate::library::cluster::{Cluster, ClusterBuilder};
 use crate::library::draw;
 use crate::workload::{access, expiry, tiered};
 use crate::world::World;
+use highwater_core::metadata::{DEFAULT_REPLICAS, SAFE_DEFAULTS_METADATA_VERSION};
 
 /// `log.cleaner.backoff.ms` of a lazy cleaner: longer than most short seeds inject faults.
 const LAZY_CLEANER_MS: u32 = 20_000;
@@ -59,7 +61,10 @@ impl Plan {
             fault::set_independent_sectors(node.id(), self.sector_bytes);
             inside::electable::watch(node);
             node.set_disk(&self.disk);
-            world.skew_clock(node.id(), draw::pick(&self.skews_ms));
+            let must_be_right = self.expiry.is_some() && (node.broker != 1 || self.nodes() == 1);
+            if !Exclusion::ExpiryWithWrongClocks.applies_if(must_be_right) {
+                world.skew_clock(node.id(), draw::pick(&self.skews_ms));
+            }
         }
         cluster
     }
@@ -82,7 +87,20 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.config.wanted_offsets_factor = plan.offsets_replication_factor;
     settings.config.wanted_transactions_factor = plan.offsets_replication_factor;
     settings.config.wanted_transactions_min_isr = plan.min_insync_replicas;
-    settings.config.min_insync_replicas = plan.min_insync_replicas;
+    settings.config.sets_replication_factor = plan.has_kafka_settings;
+    settings.config.retention_counts_arrival = !plan.has_kafka_settings;
+    settings.config.acks_one_waits_for_isr = !plan.has_kafka_settings;
+    // The checks expect the plan's minimum, which the default has only in this case.
+    let is_default = !plan.has_kafka_settings
+        && plan.initial_level >= SAFE_DEFAULTS_METADATA_VERSION
+        && plan.replication_factor.min(plan.offsets_replication_factor) >= DEFAULT_REPLICAS
+        && plan.min_insync_replicas == 2;
+    settings.config.inherits_min_isr = is_default;
+    settings.config.min_insync_replicas = if is_default {
+        1
+    } else {
+        plan.min_insync_replicas
+    };
     settings.config.has_remote_storage = plan.has(Feature::Tiered);
     let threads = match (plan.has(Feature::ThreadPools), id % 2) {
         (false, _) => 1,

@@ -9,7 +9,7 @@ use highwater_io_sim::fault::DiskKnobs;
 use super::{Fault, Feature, Features, MAY_LAG_MS, Plan};
 use crate::exclusions::Exclusion;
 use crate::library::draw;
-use crate::nemesis::SlowPlan;
+use crate::nemesis::{CatchUpPlan, FailoverPlan, SlowPlan};
 
 /// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read
 /// back and checked at the end.
@@ -57,6 +57,8 @@ pub(crate) enum Workload {
     Mirror,
     /// Backups of that application, their expiry and their restores, while the store fails and these commands are killed.
     Backup,
+    /// A follower returns under a load that never pauses, over a long link or with a disk of limited rate.
+    CatchUp,
 }
 
 impl Workload {
@@ -70,7 +72,7 @@ impl Workload {
             Self::Topics => &[F::Topics],
             Self::Admin => &[F::Admin],
             Self::Table => &[F::Compacted, F::Transactional, F::Trimmed, F::Consumers],
-            Self::Expiry | Self::Slow => &[],
+            Self::Expiry | Self::Slow | Self::CatchUp => &[],
             Self::Application => &[F::Application],
             Self::Reassign => &[F::Moves, F::Groups, F::Compacted, F::Reconfigured],
             Self::Membership => &[F::VoterChanges, F::Consumers],
@@ -136,10 +138,10 @@ impl Workload {
         ])
     }
 
-    /// Returns the workload that `--short` gives to a seed: each in turn. `Mirror` and `Backup` are left out, so that recorded seeds keep theirs.
+    /// Returns the workload that `--short` gives to a seed: each in turn. The last three are left out, so that recorded seeds keep theirs.
     pub(crate) fn of_seed(seed: u64) -> Self {
         let mut all = Self::value_variants().to_vec();
-        all.retain(|workload| !matches!(workload, Self::Mirror | Self::Backup));
+        all.retain(|workload| !matches!(workload, Self::Mirror | Self::Backup | Self::CatchUp));
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -195,7 +197,8 @@ impl Plan {
                 (plan.pause_ms, plan.record_bytes, plan.batch_records) = (0..300, 0, 5)
             }
             Workload::Expiry => plan.shorten_expiry(),
-            Workload::Slow => plan.slow_down(),
+            Workload::Slow => plan.slow_down(SlowPlan::Failover(FailoverPlan::draw())),
+            Workload::CatchUp => plan.limit_follower(CatchUpPlan::draw()),
             Workload::Reassign => plan.favour_reassignments(),
             Workload::Membership => {
                 plan.replicate_fully();
@@ -264,8 +267,8 @@ impl Plan {
         self.expiry = Some(draw::ms(12_000..16_000));
         (self.producers, self.waits_for_acks) = (0, false);
         (self.offsets_partitions, self.transactions_partitions) = (1, 1);
+        self.skews_ms = vec![0, 30_000, -30_000];
         if Exclusion::ExpiryWithWrongClocks.applies_if(true) {
-            self.skews_ms = vec![0];
             self.faults.retain(|fault| *fault != Fault::ClockJump);
         }
         self.fault_ms = 1_000..6_000;
@@ -273,10 +276,10 @@ impl Plan {
     }
 
     /// Uses the default timeouts on slow machines.
-    fn slow_down(&mut self) {
+    fn slow_down(&mut self, slow: SlowPlan) {
         let defaults = highwater::Settings::new(Default::default(), "");
         self.replicate_fully();
-        self.slow = Some(SlowPlan::draw());
+        self.slow = Some(slow);
         // Any election in the stable phase counts as a false alarm.
         self.leader_rebalance_ms = None;
         self.use_default_timeouts();
@@ -288,6 +291,16 @@ impl Plan {
         self.segment_bytes = 128 << 10;
         self.partitions = draw::pick(&[3, 12]);
         self.disk = DiskKnobs::default();
+    }
+
+    /// Scales the sizes of fetches and of the journal to the follower's disk.
+    fn limit_follower(&mut self, catch_up: CatchUpPlan) {
+        self.replica_fetch_bytes = catch_up.fetch_bytes();
+        self.slow_down(SlowPlan::CatchUp(catch_up));
+        (self.partitions, self.journal_bytes) = (1, 256 << 10);
+        (self.checkpoint_bytes, self.turn_inputs) = (256 << 10, 512);
+        self.segment_bytes = draw::pick(&[128 << 10, 8 << 20, 8 << 20]);
+        (self.record_bytes, self.pause_ms) = (0, 0..300);
     }
 
     /// Makes half of the faults disk corruption, in a cluster that can repair it. Few full seeds draw all of these settings.

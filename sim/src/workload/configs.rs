@@ -1,11 +1,7 @@
 //! An administrator who changes random configs of topics, brokers and groups while the faults last.
 //!
 //! It draws from the core's table of configs, so a new config is drawn with all its sample values. The changes stay until the seed ends,
-//! except for the shortest [`ROLL_TIMES`], and no check allows for them. A config that changes what a check may expect needs a row in
-//! [`LIMITS`].
-
-use std::collections::{BTreeSet, VecDeque};
-use std::time::Duration;
+//! and no check allows for them. A config that changes what a check may expect needs a row in [`LIMITS`].
 
 use highwater_core::metadata::{ResourceType, broker_synonym, dynamic_configs};
 use highwater_core::wire::Str;
@@ -115,23 +111,13 @@ const LIMITS: &[(Limit, &[&str])] = &[
     ),
 ];
 
-/// The topic configs that limit the age of the active segment. A Fetch reads from one segment, so a follower outside the ISR cannot catch
-/// up while its leader rolls one in every round trip. Values below [`MIN_ROLL_MS`] therefore end with the faults.
-const ROLL_TIMES: [&str; 2] = ["segment.ms", "max.compaction.lag.ms"];
-const MIN_ROLL_MS: i64 = 100;
-
-/// Returns true if `name` is the topic config `row`, or its broker key.
-fn is_config(name: &str, row: &str) -> bool {
-    row == name || broker_synonym(row) == Some(name)
-}
-
 /// A config, and the values that may be drawn for it.
 type Choice = (ResourceType, &'static str, Vec<String>);
 
 fn choices() -> Vec<Choice> {
     let mut all = dynamic_configs();
     for (_, name, values) in &mut all {
-        let is_it = |row: &&str| is_config(name, row);
+        let is_it = |row: &&str| row == name || broker_synonym(row) == Some(name);
         for (limit, _) in LIMITS.iter().filter(|(_, rows)| rows.iter().any(is_it)) {
             values.retain(|value| match (*limit, value.parse::<i64>()) {
                 (Min(min), Ok(number)) => number >= min,
@@ -158,7 +144,6 @@ pub(crate) async fn run(mut client: Client, plan: Plan, choices: Vec<Choice>) {
     let world = client.world.clone();
     let mut brokers = vec![String::new(); 2];
     brokers.extend((1..=plan.brokers).map(|id| id.to_string()));
-    let mut short_rolls = BTreeSet::new();
     while !world.is_eased() {
         let (kind, name, values) = draw::pick(&choices);
         let resource: Str = match (kind, name.split('.').next()) {
@@ -169,12 +154,6 @@ pub(crate) async fn run(mut client: Client, plan: Plan, choices: Vec<Choice>) {
             _ => super::share::GROUP,
         };
         let value = draw::percent(85).then(|| Str::from(draw::pick(&values)));
-        let number = value.as_ref().and_then(|value| value.parse::<i64>().ok());
-        if number.is_some_and(|ms| ms < MIN_ROLL_MS)
-            && ROLL_TIMES.iter().any(|row| is_config(name, row))
-        {
-            short_rolls.insert((kind, resource.clone(), name));
-        }
         let result = client.alter_config(kind, resource.clone(), name.into(), value.clone());
         let result = result.await;
         world.note(format_args!(
@@ -185,21 +164,6 @@ pub(crate) async fn run(mut client: Client, plan: Plan, choices: Vec<Choice>) {
             _ => client.back_off().await,
         }
         clock::sleep(draw::ms(1..300)).await;
-    }
-    end_short_rolls(&mut client, short_rolls.into_iter().collect()).await;
-}
-
-/// Gives up after a while, because the controller rejects the configs of a broker that has been unregistered.
-async fn end_short_rolls(client: &mut Client, mut left: VecDeque<(ResourceType, Str, &str)>) {
-    // No `min.compaction.lag.ms` conflicts with this value.
-    let never = Some(Str::from(i64::MAX.to_string()));
-    let deadline = clock::mono() + Duration::from_secs(30);
-    while let Some((kind, resource, name)) = left.pop_front().filter(|_| clock::mono() < deadline) {
-        let result = client.alter_config(kind, resource.clone(), name.into(), never.clone());
-        if !matches!(result.await, Ok(true)) {
-            left.push_back((kind, resource, name));
-            client.back_off().await;
-        }
     }
 }
 

@@ -41,6 +41,7 @@ pub(crate) fn configure(config: &mut Config, time: Duration) {
         config.producer_id_expiration_ms,
         config.producer_id_check_ms,
     ) = (ms, CHECK_MS);
+    config.keeps_offsets = false;
     config.retention_check_interval_ms = CHECK_MS;
 }
 
@@ -144,7 +145,10 @@ impl Expiring {
             if finish.is_told() {
                 self.client.world.got_on();
                 // A restart starts the time of producer state again, and a member's session may have to end first.
-                if clock::mono() > *deadline.get_or_insert_with(|| clock::mono() + 3 * self.time) {
+                let skew = Duration::from_millis(self.client.world.max_skew_ms().unsigned_abs());
+                if clock::mono()
+                    > *deadline.get_or_insert_with(|| clock::mono() + 3 * self.time + skew)
+                {
                     return self
                         .client
                         .world

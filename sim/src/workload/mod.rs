@@ -20,6 +20,7 @@ pub(crate) mod quotas;
 pub(crate) mod reborn;
 pub(crate) mod revoker;
 pub(crate) mod share;
+pub(crate) mod steady;
 pub(crate) mod steward;
 pub(crate) mod table;
 pub(crate) mod tiered;

@@ -123,6 +123,14 @@ fn a_timeout_that_slow_machines_exceed_fails_the_seed() {
 }
 
 #[test]
+fn a_follower_rejoins_under_a_load_that_never_pauses_and_delays_no_other_partition() {
+    assert_eq!(pass("--workload catch-up --seeds 12")["seeds"], 12);
+    check_caught("catch-up", "FetchOutrunsDisk", "keeps-writing");
+    check_caught("catch-up", "JoinNeedsPause", "rejoins");
+    check_caught("catch-up", "HoldWithoutTrial", "keeps-writing");
+}
+
+#[test]
 fn state_that_expires_early_fails_the_seed() {
     check_caught("expiry", "BusyExpire", "expires-early");
     check_caught("expiry", "ExpireInUse", "expires-early");

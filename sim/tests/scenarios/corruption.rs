@@ -78,6 +78,22 @@ fn a_corrupt_replica_that_is_elected_serves_no_corrupt_batch() {
 }
 
 #[test]
+fn a_running_leader_serves_no_corrupt_batch_that_it_has_written_and_served_before() {
+    simulation().run(async move |cluster| {
+        for _ in 0..3 {
+            cluster.produce("t", "key", "value").await;
+        }
+        sleep(2 * SECOND).await;
+        let (node, written) = (cluster.leader("t", 0).await, cluster.records("t").await);
+        // The last byte is the number of headers, and the value is before it.
+        let position = segment(&cluster, node).unwrap().len() as u64 - 2;
+        fault::flip_bits(cluster.machine(node), Path::new(SEGMENT), position, 1).unwrap();
+        assert_eq!(cluster.records("t").await, written);
+        await_repair(&cluster, node).await;
+    });
+}
+
+#[test]
 fn a_follower_whose_epoch_starts_one_batch_early_is_rebuilt() {
     simulation().run(async |cluster| {
         for _ in 0..2 {
@@ -158,7 +174,7 @@ fn a_corrupt_length_on_a_single_replica_blocks_neither_later_records_nor_uploads
             .unwrap();
         until(async || offset(&cluster, EARLIEST_LOCAL).await == 4).await;
         assert_eq!(fetch_error(&cluster, 1).await, None);
-        assert_eq!(fetch_error(&cluster, 0).await, Some(56));
+        assert_eq!(fetch_error(&cluster, 0).await, Some(-1));
     });
 }
 
@@ -187,7 +203,7 @@ fn two_corrupt_lengths_in_one_segment_do_not_block_uploads() {
             .await
             .unwrap();
         until(async || offset(&cluster, EARLIEST_LOCAL).await == 5).await;
-        for (offset, error) in (0..).zip([Some(56), None, None, Some(56), None]) {
+        for (offset, error) in (0..).zip([Some(-1), None, None, Some(-1), None]) {
             assert_eq!(fetch_error(&cluster, offset).await, error, "{offset}");
         }
     });

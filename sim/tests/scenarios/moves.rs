@@ -329,6 +329,25 @@ fn the_catch_up_throttle_slows_a_replica_that_no_move_adds() {
 }
 
 #[test]
+fn a_throttle_is_one_account_for_all_partitions() {
+    let simulation = simulation().set("replica.fetch.max.bytes", "10000");
+    simulation.seeds(1).topic("t", 30).run(async |cluster| {
+        set_rate(&cluster, "catchup.replication.throttled.rate", 10_000).await;
+        cluster.crash(3);
+        for key in 0..60 {
+            cluster.produce("t", key.to_string(), vec![0; 9_000]).await;
+        }
+        cluster.recover();
+        while segment_bytes(&cluster, 3, "/data/t-") == 0 {
+            sleep(SECOND / 10).await;
+        }
+        sleep(5 * SECOND).await;
+        let copied = segment_bytes(&cluster, 3, "/data/t-");
+        assert!((40_000..90_000).contains(&copied), "{copied}");
+    });
+}
+
+#[test]
 fn leadership_is_even_again_within_a_minute_of_a_rolling_restart() {
     simulation().topic("t", 6).run(async |cluster| {
         for node in 1..=3 {

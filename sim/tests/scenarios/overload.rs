@@ -65,3 +65,19 @@ fn a_burst_of_large_requests_fences_no_broker_and_delays_no_small_request() {
             }
         });
 }
+
+/// The journal commits these writes, and the fsync of their segment must not come all at once.
+#[test]
+fn small_writes_at_a_third_of_the_disks_rate_do_not_look_like_a_hang() {
+    let simulation = Simulation::new().seeds(1).nodes(1).topic("t", 1);
+    simulation.run(async |cluster| {
+        highwater_io_sim::fault::set_disk_rate(cluster.machine(1), Some(3_000_000));
+        for _ in 0..400 {
+            let began = now();
+            cluster.produce("t", "key", vec![0; 100_000]).await;
+            let took = now() - began;
+            assert!(took < SECOND * 6 / 5, "{took:?}");
+            sleep(SECOND / 20).await;
+        }
+    });
+}

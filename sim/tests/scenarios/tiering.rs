@@ -457,7 +457,7 @@ fn a_follower_sends_a_consumer_of_remote_records_back_to_the_leader() {
 }
 
 #[test]
-fn a_missing_or_corrupt_object_is_a_storage_error() {
+fn a_missing_or_corrupt_object_is_an_error_that_clients_report() {
     simulation().nodes(1).run(async |cluster| {
         create(&cluster, &[]).await;
         produce(&cluster, 5).await;
@@ -475,7 +475,7 @@ fn a_missing_or_corrupt_object_is_a_storage_error() {
         ] {
             store::replace(key, bad);
             restart_all(&cluster).await;
-            assert_eq!(fetch_error(&cluster, 0).await, Some(56));
+            assert_eq!(fetch_error(&cluster, 0).await, Some(-1));
         }
         store::replace(key, Some(good.clone()));
         assert_eq!(offsets(&cluster).await.len(), 5);

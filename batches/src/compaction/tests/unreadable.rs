@@ -41,3 +41,21 @@ fn what_cannot_be_read_stays_and_so_do_the_deletions_behind_it() {
         }
     }
 }
+
+#[test]
+fn a_compaction_reports_a_batch_that_it_cannot_decode() {
+    for batch in unreadable() {
+        let mut world = World::new();
+        world.write(&batch, 0);
+        world.log.seal();
+        let end = world.log.end();
+        let plan = world.log.compaction(&RULES, end, Wall(0), true).unwrap();
+        let keys = Keys::new(&plan, &[0; 16], 1024);
+        // A batch beyond the learned keys is not read either, but the log does not count as compacted there.
+        for (upto, expected) in [(end, true), (0, false)] {
+            let mut stayed = Stayed::default();
+            Rewrite::new(&plan, (&keys, upto), &mut stayed, &plan.sources).take(&batch);
+            assert_eq!(stayed.has_undecoded(), expected);
+        }
+    }
+}

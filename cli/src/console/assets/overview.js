@@ -80,7 +80,7 @@ function moves({ health, counts }) {
     { title: "Adding", cell: (row) => row.adding.join(", ") },
     { title: "Removing", isMinor: true, cell: (row) => row.removing.join(", ") },
     { title: "Left to copy", isNumber: true, cell: (row) => (row.is_size_unknown ? "unknown" : bytes(row.bytes_left)) },
-    { title: "State", cell: (row) => (row.stuck ? [badge("bad", "stuck"), " ", row.stuck] : badge("info", "copying")) },
+    { title: "State", cell: (row) => (row.stuck ? [badge("bad", "stuck"), " ", row.stuck] : badge("info", row.is_progress_unknown ? "measuring" : "copying")) },
   ];
   const more = counts.moves > health.moves.length && h("p", { class: "muted" }, `The first ${health.moves.length} of ${count(counts.moves)}.`);
   return [table("Moves", columns, health.moves), more];

@@ -41,7 +41,7 @@ pub(crate) struct Create {
     /// Number of partitions. Every worker reads all of them.
     #[arg(long, short, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// Replication factor [default: the broker's default.replication.factor].
+    /// Replication factor [default: the broker's default.replication.factor, or one for each broker up to 3].
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// Do not fail if the queue exists. An existing queue is not changed.

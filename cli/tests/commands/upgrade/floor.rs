@@ -3,29 +3,16 @@
 //! `ci/tools/fixtures/write_cluster.py` wrote the fixtures, and describes them. Their nodes start here on other ports.
 
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
 use super::{FEATURE, FLOOR, Node, TIMEOUT, copy_files, eventually, start_command, test_directory};
+use crate::node::free_address;
 
-const NEWEST: i64 = 5;
+const NEWEST: i64 = 6;
 const ALL: [usize; 3] = [1, 2, 3];
-
-/// Returns a free address. Its port is below the ephemeral range, so that no other socket takes it while its node is down.
-fn free_address() -> String {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    // Test processes that run side by side begin at different ports.
-    let first = std::process::id() * 101;
-    (0..1000)
-        .map(|_| 21_000 + (first + COUNT.fetch_add(1, Ordering::Relaxed)) % 1000)
-        .map(|port| format!("127.0.0.1:{port}"))
-        .find(|address| TcpListener::bind(address).is_ok())
-        .expect("no port is free")
-}
 
 /// A copy of a fixture's three data directories.
 struct Cluster {

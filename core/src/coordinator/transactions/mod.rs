@@ -167,7 +167,7 @@ impl Transactions {
     /// Forgets ids under which nobody has written for long (`transactional.id.expiration.ms`).
     fn expire(&mut self, config: &Config, fx: &mut Effects) {
         let since = fx
-            .wall
+            .expiry_time
             .0
             .saturating_sub(config.transactional_id_expiration_ms);
         let is_over = |one: &Transaction| {

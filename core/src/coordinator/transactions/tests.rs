@@ -262,7 +262,7 @@ fn ids_are_forgotten_once_nobody_has_written_under_them_for_long() {
     let mut state = ongoing(0);
     let config = Config::new(crate::ids::BrokerId(1), "h", 1);
     let mut later = effects(0);
-    later.wall = Wall(2 * config.transactional_id_expiration_ms);
+    later.expiry_time = Wall(2 * config.transactional_id_expiration_ms);
     // It has a transaction that somebody has to end.
     state.expire(&config, &mut later);
     assert_eq!((state.all.len(), later.records.len()), (1, 0));

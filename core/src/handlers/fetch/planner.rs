@@ -15,7 +15,7 @@ use crate::ids::{ConnId, LogId, ReqId};
 use crate::image::Image;
 use crate::protocol::FetchReply;
 use crate::replica::{ReplicaTable, Replicas};
-use crate::turn::{CachedPartition, Coverage, RemoteReads, SessionView, Turn, Watch};
+use crate::turn::{CachedPartition, Coverage, RemoteReads, SessionView, Turn};
 use crate::wire::generated::fetch_request::FetchPartition;
 use crate::wire::generated::fetch_response::{FetchableTopicResponse, LeaderIdAndEpoch};
 use crate::wire::generated::{FetchRequest, FetchResponse};
@@ -57,7 +57,7 @@ pub(super) fn plan_for_follower(
     conn: ConnId,
     version: i16,
     request: &FetchRequest,
-) -> (Ready, Throttled) {
+) -> Ready {
     let mut planner = Planner::new(
         (turn.image, turn.config, turn.remote_reads),
         replicas,
@@ -81,7 +81,8 @@ pub(super) fn plan_for_follower(
             planner.add(&no_name, topic, &no_records);
         }
     }
-    (planner.ready, throttled)
+    throttled.mark(&mut planner.ready.reply.plans);
+    planner.ready
 }
 
 /// Returns true if a fetch that looked at an idle partition would find neither records nor other news.
@@ -209,11 +210,7 @@ impl<'a> Planner<'a> {
         {
             // Opening takes a moment, and this broker may be the leader then. The error is sent only if the wait ends first.
             ready.urgent = was_urgent;
-            ready.logs.push(Watch {
-                log: partition.id,
-                place,
-                bytes: 0,
-            });
+            ready.watch(partition.id, place, 0);
         }
         let moved = row.error_code == ErrorCode::NotLeaderOrFollower.code()
             || row.error_code == ErrorCode::FencedLeaderEpoch.code();

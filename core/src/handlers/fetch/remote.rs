@@ -2,7 +2,11 @@
 //!
 //! A fetch never waits for the store as such. It starts a read, and is parked like one that has no records yet, so local partitions
 //! answer it as usual. The result is held here for that fetch or the consumer's next, so a download outlives its request.
+//!
+//! A failure does not end the wait at once, because Java's consumer fetches again without a backoff. It goes out with the other
+//! partitions' records, at the fetch's deadline, or after [`FAILURE_TICKS`].
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -32,6 +36,9 @@ const TICK: Duration = Duration::from_millis(500);
 const MAX_TICKS: u8 = 60;
 const MAX_CONTENDED_TICKS: u8 = 2;
 
+/// The age at which a failure ends the wait of a fetch.
+const FAILURE_TICKS: u8 = 2;
+
 /// What a fetch needs from the object store.
 #[derive(Default)]
 pub(super) struct RemoteNeeds {
@@ -53,21 +60,27 @@ impl RemoteReads {
         ready: &mut Ready,
     ) {
         let position = (partition.id, asked.fetch_offset);
-        let is_in_gap = partition
+        let has_no_object = partition
             .remote_end()
             .is_none_or(|end| asked.fetch_offset >= end);
-        let chunk = match self
-            .0
-            .get(&position)
-            .and_then(|wanted| wanted.chunk.as_ref())
-        {
-            _ if is_in_gap => None,
+        let wanted = self.0.get(&position);
+        let result = wanted.and_then(|wanted| wanted.chunk.as_ref());
+        let chunk = match result {
+            _ if has_no_object => None,
             Some(chunk) => chunk.remote_end.map(|end| (chunk, end)),
             None => return ready.remote.wanted.push(position),
         };
         let Some((chunk, chunk_end)) = chunk else {
-            row.error_code = ErrorCode::KafkaStorageError.code();
-            ready.urgent = true;
+            // Clients take `KAFKA_STORAGE_ERROR` for a leader change, and retry without telling the application.
+            let is_lost = partition.is_in_gap(asked.fetch_offset)
+                || result.is_some_and(|chunk| chunk.is_lost);
+            let code = if is_lost {
+                ErrorCode::UnknownServerError
+            } else {
+                ErrorCode::KafkaStorageError
+            };
+            row.error_code = code.code();
+            ready.urgent |= wanted.is_some_and(|wanted| wanted.ticks >= FAILURE_TICKS);
             return ready.remote.served.push((position, None, 0));
         };
         let max_bytes = asked
@@ -227,8 +240,8 @@ fn want(turn: &mut Turn<'_>, replicas: &ReplicaTable, position @ (log, from): Fe
     }
 }
 
-/// Drops the queued reads and the results that no consumer wants any more.
-pub(crate) fn on_remote_reads_timer(turn: &mut Turn<'_>) {
+/// Drops the queued reads and the results that no consumer wants any more, and reports the failures that are due.
+pub(crate) fn on_remote_reads_timer(turn: &mut Turn<'_>, replicas: &Replicas) {
     let (all, park, reader) = (&mut turn.remote_reads.0, &*turn.park, &mut *turn.reader);
     // The queued reads go first, because only those that stay make results expire early.
     for has_chunk in [false, true] {
@@ -248,8 +261,16 @@ pub(crate) fn on_remote_reads_timer(turn: &mut Turn<'_>) {
             is_kept
         });
     }
+    let due = all.iter().filter(|(_, wanted)| {
+        wanted.ticks == FAILURE_TICKS
+            && (wanted.chunk.as_ref()).is_some_and(|chunk| chunk.remote_end.is_none())
+    });
+    let due = BTreeSet::from_iter(due.map(|((log, _), _)| *log));
     if !all.is_empty() {
         turn.arm(TimerId::RemoteReads, TICK);
+    }
+    for log in due {
+        wake(turn, replicas, log, true);
     }
 }
 
@@ -261,6 +282,10 @@ pub(crate) fn on_remote_chunk(turn: &mut Turn<'_>, replicas: &Replicas, chunk: C
         .get(log)
         .is_some_and(|partition| partition.start() <= from)
     {
+        if chunk.remote_end.is_none() {
+            // A failure has no records in memory, and must not keep other reads waiting.
+            turn.reader.release(read);
+        }
         (turn.remote_reads.0).insert(
             position,
             Wanted {

@@ -2,36 +2,37 @@
 
 use alloc::collections::BTreeSet;
 
-use super::{Ready, replica, wanted};
+use super::{bytes_for, replica};
 use crate::ids::{BrokerId, LogId};
-use crate::replica::{LeaderThrottle, ReplicaTable};
+use crate::read_plan::ReadPlan;
+use crate::replica::{Account, ReplicaTable, Throttle};
 use crate::turn::Turn;
 use crate::wire::Uuid;
 use crate::wire::generated::FetchRequest;
 use crate::wire::generated::fetch_request::FetchPartition;
 
 /// The logs in a fetch whose records count against the throttle.
-#[derive(Default)]
 pub(super) struct Throttled {
     logs: BTreeSet<LogId>,
-    rate: u64,
     /// `None` if no throttle is set.
     follower: Option<BrokerId>,
-    is_paused: bool,
+    /// What is left of the account's credit, by estimate. The driver reports the real bytes.
+    credit: u64,
 }
 
 impl Throttled {
-    pub(super) fn new(turn: &Turn<'_>, throttle: &LeaderThrottle, request: &FetchRequest) -> Self {
-        let follower = replica(request).filter(|_| LeaderThrottle::is_set(turn));
+    pub(super) fn new(turn: &Turn<'_>, account: Account, request: &FetchRequest) -> Self {
+        let rate = Throttle::Leader.rate(turn);
         Self {
-            follower,
-            is_paused: follower
-                .is_some_and(|id| throttle.paused_until(id, turn.now.mono).is_some()),
-            ..Self::default()
+            logs: BTreeSet::new(),
+            follower: rate.and_then(|_| replica(request)),
+            credit: rate.map_or(0, |rate| account.credit(turn.now.mono, rate)),
         }
     }
 
-    /// Returns false for a throttled partition while its follower is paused. It stays in the fetch session.
+    /// Returns false for a throttled partition once the credit is used up. It stays in the fetch session.
+    ///
+    /// A follower that is joining the ISR is not throttled, because producers may wait for it.
     pub(super) fn admit(
         &mut self,
         turn: &Turn<'_>,
@@ -40,37 +41,26 @@ impl Throttled {
         asked: &FetchPartition,
     ) -> bool {
         if let Some(follower) = self.follower
-            && let Ok(log) = replicas.local(turn.image, topic, asked.partition)
-            && let Some(rate) =
-                LeaderThrottle::rate(turn, replicas.partition(log), follower, asked.fetch_offset)
+            && let Ok(id) = replicas.local(turn.image, topic, asked.partition)
+            && let partition = replicas.partition(id)
+            && let Some((leader, log)) = partition.leading()
+            && asked.fetch_offset < partition.hw()
+            && !leader.holds_for(follower)
+            && Throttle::Leader.covers(turn, partition, follower)
         {
-            self.rate = rate;
-            self.logs.insert(log);
-            return !self.is_paused;
+            if self.credit == 0 {
+                return false;
+            }
+            self.credit = (self.credit).saturating_sub(bytes_for(log, asked, log.written()));
+            self.logs.insert(id);
         }
         true
     }
 
-    /// Counts the throttled records of the response that is sent.
-    pub(super) fn charge(
-        self,
-        turn: &Turn<'_>,
-        replicas: &ReplicaTable,
-        throttle: &mut LeaderThrottle,
-        request: &FetchRequest,
-        ready: &Ready,
-    ) {
-        let Some(follower) = self.follower else {
-            return throttle.on_unset();
-        };
-        let plans = (ready.reply.plans.iter()).filter(|plan| self.logs.contains(&plan.log));
-        let mut sizes =
-            plans.filter_map(|plan| throttle.bytes_of(follower, replicas.get(plan.log)?, plan));
-        // Only the first batch can exceed the response's limit.
-        let first = sizes.next().unwrap_or(0);
-        let bytes = (first + sizes.sum::<u64>()).min(wanted(request.max_bytes).max(first));
-        if bytes > 0 {
-            throttle.charge(follower, turn.now.mono, bytes, self.rate);
+    /// Marks the plans whose bytes the driver must report.
+    pub(super) fn mark(&self, plans: &mut [ReadPlan]) {
+        for plan in plans {
+            plan.is_throttled = self.logs.contains(&plan.log);
         }
     }
 }

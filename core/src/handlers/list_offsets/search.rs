@@ -49,9 +49,13 @@ pub(crate) fn on_searched(
     chunk: &Chunk,
 ) {
     // The log may begin within a batch, and no consumer may be sent to the deleted part.
-    let start = replicas.get(chunk.read.log).map_or(0, Partition::start);
+    let partition = replicas.get(chunk.read.log);
+    let start = partition.map_or(0, Partition::start);
     // A read from the object store has no batches if it has skipped the rest of its object.
     let mut next = chunk.remote_end.filter(|_| chunk.bytes.is_empty());
+    if chunk.is_obsolete() && partition.and_then(Partition::log).is_some() {
+        next = Some(chunk.read.from.max(start));
+    }
     let found = chunk.batches().find_map(|batch| {
         next = Some(batch.header().end_offset());
         first_at(&batch, start, search.timestamp)
@@ -71,6 +75,7 @@ pub(crate) fn on_searched(
     let row = &mut searching.response.topics[search.row.0].partitions[search.row.1];
     match (found, next) {
         (Some(found), _) => (row.offset, row.timestamp, row.leader_epoch) = found,
+        (None, None) if chunk.is_lost => row.error_code = ErrorCode::UnknownServerError.code(),
         // The read has failed, which is not the same as nothing found.
         (None, None) => row.error_code = ErrorCode::KafkaStorageError.code(),
         (None, Some(_)) => {}

@@ -154,18 +154,29 @@ impl Image {
         all
     }
 
-    /// Every config of a topic on this broker.
+    /// Every config of a topic on this broker. `is_min_isr_raised` says that the default of `min.insync.replicas` is 2 for all its partitions.
     pub(crate) fn topic_configs(
         &self,
         broker: &Config,
         topic: &BTreeMap<Str, Str>,
+        is_min_isr_raised: bool,
     ) -> Vec<Described> {
         let of_mirror = MIRROR_CONFIGS
             .iter()
             .filter(|config| topic.contains_key(config.name));
         let all = TOPIC_CONFIGS.iter().chain(of_mirror);
-        all.map(|config| self.topic_config(broker, topic, config))
-            .collect()
+        let mut all = Vec::from_iter(all.map(|config| self.topic_config(broker, topic, config)));
+        if is_min_isr_raised
+            && self.inherited_min_isr(broker).is_none()
+            && let Some(min) = all.iter_mut().find(|it| *it.name == *"min.insync.replicas")
+            && min.source() == ConfigSource::Default
+        {
+            min.value = Some("2".into());
+            min.values
+                .iter_mut()
+                .for_each(|it| it.value = Some("2".into()));
+        }
+        all
     }
 
     fn topic_config(
@@ -296,7 +307,7 @@ impl Image {
             .collect()
     }
 
-    /// The configs of a group or of client metrics; what was set for all brokers, of which nothing holds otherwise.
+    /// The configs of a group or of client metrics; what was set for one broker or for all, without any defaults.
     pub(crate) fn own_configs(
         &self,
         broker: &Config,
@@ -305,7 +316,8 @@ impl Image {
     ) -> Vec<Described> {
         let source = match kind {
             ResourceType::Topic => ConfigSource::Topic,
-            ResourceType::Broker => ConfigSource::AllBrokers,
+            ResourceType::Broker if name.is_empty() => ConfigSource::AllBrokers,
+            ResourceType::Broker => ConfigSource::Broker,
             ResourceType::ClientMetrics => ConfigSource::ClientMetrics,
             ResourceType::Group => ConfigSource::Group,
         };

@@ -17,7 +17,7 @@ use core::ops::Range;
 use super::partition::Partition;
 use crate::effect::{Append, Effect, SegmentOp};
 use crate::ids::{Epoch, Offset};
-use crate::log::Placement;
+use crate::log::{Arrival, Placement};
 use crate::mutant;
 use crate::names::TRANSACTIONS_TOPIC;
 use crate::records::Batch;
@@ -39,16 +39,23 @@ impl<'a> Appender<'a> {
         let (epoch, roll) = (leader.epoch, self.partition.settings.roll());
         let log = self.partition.log_mut()?;
         let placement = log.append(&batch, epoch, roll);
+        log.segments.on_arrival(Arrival(turn.arrival_time().0));
         let offsets = placement.base_offset..log.end();
         self.write(turn, epoch, placement, batch);
         Some(offsets)
     }
 
     /// Appends a batch from the leader, which must start at the end of the open log.
-    pub(super) fn append_as_follower(&mut self, turn: &mut Turn<'_>, batch: Batch) {
+    pub(super) fn append_as_follower(
+        &mut self,
+        turn: &mut Turn<'_>,
+        batch: Batch,
+        arrival: Arrival,
+    ) {
         let roll = self.partition.settings.roll();
         if let Some(log) = self.partition.log_mut() {
             let placement = log.take(&batch, roll);
+            log.segments.on_arrival(arrival);
             self.write(turn, batch.header().leader_epoch, placement, batch);
         }
     }

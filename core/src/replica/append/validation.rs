@@ -14,6 +14,7 @@
 //! | With `acks=all`, the ISR has `min.insync.replicas` members. | `NOT_ENOUGH_REPLICAS` |
 //! | The batch agrees with the producer's transaction (KIP-890). | See [`Appender::check_transaction`]. |
 //! | An unknown producer has resent its earliest batch. | `NOT_LEADER_OR_FOLLOWER`, so that it retries |
+//! | The log knows the producer, or is below its limit of producers. | `KAFKA_STORAGE_ERROR`, so that it retries |
 //! | The producer's epoch and sequence number are the expected ones. | See [`Verdict`], and `pipelines.rs`. |
 
 use alloc::vec::Vec;
@@ -24,6 +25,7 @@ use crate::ids::Offset;
 use crate::log::{Log, Verdict};
 use crate::mutant;
 use crate::names::is_internal;
+use crate::notice::Notice;
 use crate::records::Batch;
 use crate::replica::partition::Partition;
 use crate::time::Wall;
@@ -147,10 +149,16 @@ impl Appender<'_> {
             // The producer retries in order, starting with any earlier batch that was rejected.
             return Err(ErrorCode::NotLeaderOrFollower.into());
         }
+        if log.producers.is_full_for(batch.header()) {
+            let partition = partition.folder().into();
+            turn.notice(Notice::ProducerLimitReached { partition });
+            return Err(ErrorCode::KafkaStorageError.into());
+        }
         let log_start = partition.start();
         let append_time = if partition.settings.log_append_time {
-            batch = batch.appended_at(turn.now.wall.0);
-            turn.now.wall.0
+            let time = turn.write_time().0;
+            batch = batch.appended_at(time);
+            time
         } else {
             -1
         };

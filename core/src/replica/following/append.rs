@@ -2,6 +2,7 @@
 
 use super::Follower;
 use crate::ids::Offset;
+use crate::log::Arrival;
 use crate::log::Verdict;
 use crate::mutant;
 use crate::protocol::FetchedPartition;
@@ -40,7 +41,11 @@ pub(in crate::replica) fn append_fetched(
             // The log now has everything that the leader was elected with.
             partition.mark_verified();
         }
-        Appender::new(partition).append_as_follower(turn, batch);
+        let base = header.base_offset;
+        let arrival = part.arrivals.iter().find(|it| it.end_offset > base);
+        let arrival = arrival.map_or(Arrival::NONE, |it| Arrival(it.time_ms));
+        Appender::new(partition).append_as_follower(turn, batch, arrival);
+        partition.log_mut()?.on_copied(base, part.compacted_to);
     }
     let hw = partition.hw();
     partition.follow_hw(part.high_watermark);

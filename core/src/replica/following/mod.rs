@@ -6,8 +6,13 @@
 //!
 //! The leader holds a Fetch until it has records to send. If an fsync completes meanwhile, the follower reports it with a
 //! second Fetch that asks for no records. So the high watermark waits for the fsync, but never for the next record.
+//!
+//! No Fetch for records is sent while too many fetched bytes wait for the disk (`backlog.rs`). A log that is behind also needs a grant for
+//! each fetch (`catch_up.rs`).
 
 mod append;
+mod backlog;
+mod catch_up;
 mod epoch_check;
 mod truncation;
 
@@ -20,11 +25,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use self::backlog::{Backlog, Scope};
+use self::catch_up::CatchUp;
 use super::INCREMENTAL_FETCH;
 use super::leading::{FULL_FETCH, push_row};
 use super::partition::Partition;
 use super::table::ReplicaTable;
-use super::throttle::Throttle;
 use crate::error::Lack;
 use crate::ids::{BrokerId, CallId, Epoch, LogId, Offset};
 use crate::mutant;
@@ -40,6 +46,9 @@ const FETCH_VERSION: i16 = 18;
 /// How long a follower waits before it retries after an error.
 const BACKOFF: Duration = Duration::from_millis(50);
 
+/// How often waiting fetches are checked if no log stores anything. A grant may have expired, or a log may have been suspended.
+const RECHECK: Duration = Duration::from_millis(500);
+
 /// The state of a follower.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Follower {
@@ -50,11 +59,25 @@ pub struct Follower {
 }
 
 /// The fetch state of all followers on this broker.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Following {
     /// Has an entry only for a leader that at least one log follows.
     by_leader: BTreeMap<BrokerId, Fetcher>,
-    throttle: Throttle,
+    /// The leaders whose next Fetch waits for the disk.
+    deferred: BTreeSet<BrokerId>,
+    backlog: Backlog,
+    catch_up: CatchUp,
+}
+
+impl Default for Following {
+    fn default() -> Self {
+        Self {
+            by_leader: BTreeMap::new(),
+            deferred: BTreeSet::new(),
+            backlog: Backlog::new(Scope::All),
+            catch_up: CatchUp::default(),
+        }
+    }
 }
 
 /// What this broker fetches from one leader.
@@ -64,8 +87,6 @@ struct Fetcher {
     logs: BTreeSet<LogId>,
     /// Logs whose last response was an error. They are left out until the backoff ends.
     delayed: BTreeSet<LogId>,
-    /// Logs that are left out until their `Throttle` timer fires.
-    throttled: BTreeSet<LogId>,
     /// Logs whose stored offset has advanced since it was last reported.
     unreported: BTreeSet<LogId>,
     /// Logs that the next Fetch must name, because they are new or were in the last response.
@@ -88,9 +109,11 @@ pub(super) struct Applied {
 }
 
 impl Following {
-    /// Starts to fetch `log` from `leader`, and from no other broker.
-    pub(super) fn add(&mut self, turn: &mut Turn<'_>, log: LogId, leader: BrokerId) {
+    /// Starts to fetch a log from `leader`, and from no other broker.
+    pub(super) fn add(&mut self, turn: &mut Turn<'_>, partition: &Partition, leader: BrokerId) {
+        let log = partition.id;
         self.remove(turn, log);
+        self.catch_up.enqueue(turn, partition, None);
         let fetcher = self.by_leader.entry(leader).or_default();
         fetcher.logs.insert(log);
         fetcher.due.insert(log);
@@ -99,13 +122,13 @@ impl Following {
 
     /// Stops fetching `log`.
     pub(super) fn remove(&mut self, turn: &mut Turn<'_>, log: LogId) {
+        self.backlog.remove(log);
+        self.catch_up.backlog.remove(log);
+        self.catch_up.remove(log);
         self.by_leader.retain(|&leader, fetcher| {
             fetcher.logs.remove(&log);
             fetcher.delayed.remove(&log);
             fetcher.unreported.remove(&log);
-            if fetcher.throttled.remove(&log) {
-                turn.timers.disarm(&TimerId::Throttle(log));
-            }
             fetcher.due.remove(&log);
             let is_idle = fetcher.logs.is_empty();
             if is_idle {
@@ -114,21 +137,39 @@ impl Following {
             }
             !is_idle
         });
+        turn.timers.hasten(TimerId::Backpressure, turn.now.mono);
     }
 
-    /// Ends the throttle's pause of `log`, if it has one.
-    pub(super) fn release(&mut self, turn: &mut Turn<'_>, log: LogId) {
-        for (leader, fetcher) in &mut self.by_leader {
-            if fetcher.throttled.remove(&log) {
-                turn.timers.disarm(&TimerId::Throttle(log));
-                turn.arm(TimerId::Fetch(*leader), Duration::ZERO);
-            }
+    /// Applies a change of a log's ISR or of its topic's configs, which may end its wait for a grant.
+    pub(super) fn on_changed(&mut self, turn: &mut Turn<'_>, partition: &Partition) {
+        if self.catch_up.requeue(turn, partition) {
+            self.end_wait(turn, partition.id);
         }
     }
 
-    /// Forgets what was fetched at the previous rate.
-    pub(super) fn reset_throttle(&mut self) {
-        self.throttle = Throttle::default();
+    /// Fetches a log that has left its queue without a grant. Its leader's session may not have it.
+    fn end_wait(&mut self, turn: &mut Turn<'_>, log: LogId) {
+        let mut fetchers = self.by_leader.iter_mut();
+        if let Some((leader, fetcher)) = fetchers.find(|(_, it)| it.logs.contains(&log)) {
+            fetcher.due.insert(log);
+            turn.arm(TimerId::Fetch(*leader), Duration::ZERO);
+        }
+    }
+
+    /// Forgets what was fetched at the previous rates.
+    pub(super) fn reset_throttles(&mut self, turn: &mut Turn<'_>) {
+        self.catch_up.reset_accounts();
+        turn.timers.hasten(TimerId::Backpressure, turn.now.mono);
+    }
+
+    /// Handles the advance of a log's stored offset.
+    pub(super) fn on_stored(&mut self, turn: &mut Turn<'_>, partition: &Partition) {
+        if partition.following().is_some() {
+            self.backlog.on_stored(turn, partition);
+            self.catch_up.on_stored(turn, partition);
+            turn.timers.hasten(TimerId::Backpressure, turn.now.mono);
+            self.report_stored(turn, partition);
+        }
     }
 
     /// Schedules a report to a follower's leader, for after this turn. Called when its stored offset or its log start has advanced.
@@ -150,7 +191,9 @@ impl Following {
         leader: BrokerId,
     ) {
         if let Some(fetcher) = self.by_leader.get_mut(&leader) {
-            fetcher.on_timer(turn, leader, table);
+            fetcher.end_backoff();
+            self.deferred.insert(leader);
+            self.send_deferred(turn, table);
         }
     }
 
@@ -166,22 +209,21 @@ impl Following {
         }
     }
 
-    /// Counts fetched bytes, and pauses a throttled replica that is still behind. One that has caught up may be joining the ISR, and would
-    /// hold up producers.
-    pub(super) fn throttle(
+    /// Counts a log's part of a response, once that is applied. An error or an earlier leader epoch has no `high_watermark`.
+    pub(super) fn on_fetched(
         &mut self,
         turn: &mut Turn<'_>,
         partition: &Partition,
         bytes: u64,
-        high_watermark: Offset,
+        high_watermark: Option<Offset>,
     ) {
-        if let Some(until) = self.throttle.charge(turn, partition, bytes)
-            && let Some((follower, log)) = partition.following()
-            && log.end() < high_watermark
-            && let Some(fetcher) = self.by_leader.get_mut(&follower.leader)
-        {
-            fetcher.throttled.insert(partition.id);
-            turn.timers.arm(TimerId::Throttle(partition.id), until);
+        if bytes > 0 {
+            self.backlog.on_appended(turn, partition);
+        }
+        let was_waiting = self.catch_up.is_waiting(partition.id);
+        (self.catch_up).on_response(turn, partition, bytes, high_watermark);
+        if was_waiting && !self.catch_up.is_waiting(partition.id) {
+            self.end_wait(turn, partition.id);
         }
     }
 
@@ -197,7 +239,59 @@ impl Following {
         if let Some(fetcher) = self.by_leader.get_mut(&leader)
             && fetcher.on_response(turn, leader, call, applied)
         {
-            fetcher.fetch(turn, leader, table);
+            self.deferred.insert(leader);
+            self.send_deferred(turn, table);
+        } else {
+            self.arm_recheck(turn);
+        }
+    }
+
+    /// Sends the fetches that have waited, if they may go now.
+    pub(super) fn on_backpressure_timer(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        self.backlog.remove_stalled(table);
+        self.catch_up.backlog.remove_stalled(table);
+        self.send_deferred(turn, table);
+    }
+
+    /// Sends a Fetch to each leader that is due one, or that has a log with a new grant, unless the disk is too far behind.
+    fn send_deferred(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        let window = self.backlog.window(turn.config);
+        if self.backlog.bytes() < window {
+            for (log, leader) in self.catch_up.grant(turn, table) {
+                if let Some(fetcher) = self.by_leader.get_mut(&leader) {
+                    fetcher.due.insert(log);
+                    self.deferred.insert(leader);
+                }
+            }
+            while let Some(leader) = self.deferred.pop_first() {
+                if let Some(fetcher) = self.by_leader.get_mut(&leader) {
+                    fetcher.fetch(turn, leader, table, &self.catch_up, window);
+                }
+            }
+        }
+        self.arm_recheck(turn);
+    }
+
+    /// Returns true if a log is outside the ISR, and is not known to have reached its leader's high watermark.
+    pub(super) fn is_behind(&self, log: LogId) -> bool {
+        self.catch_up.contains(log)
+    }
+
+    /// Returns true if a Fetch waits for the disk or for a throttle.
+    pub(super) fn is_waiting(&self) -> bool {
+        !self.deferred.is_empty() || self.catch_up.has_waiting()
+    }
+
+    fn arm_recheck(&self, turn: &mut Turn<'_>) {
+        if !self.is_waiting() {
+            turn.timers.disarm(&TimerId::Backpressure);
+            return;
+        }
+        if !turn.timers.is_armed(&TimerId::Backpressure) {
+            turn.arm(TimerId::Backpressure, RECHECK);
+        }
+        for until in self.catch_up.pauses(turn.now.mono) {
+            turn.timers.hasten(TimerId::Backpressure, until);
         }
     }
 
@@ -226,8 +320,15 @@ impl Applied {
 }
 
 impl Fetcher {
-    /// Sends a Fetch for the logs that are due and not delayed.
-    fn fetch(&mut self, turn: &mut Turn<'_>, leader: BrokerId, table: &ReplicaTable) {
+    /// Sends a Fetch for the logs that are due and not delayed. The response is to fit into `window`.
+    fn fetch(
+        &mut self,
+        turn: &mut Turn<'_>,
+        leader: BrokerId,
+        table: &ReplicaTable,
+        catch_up: &CatchUp,
+        window: u64,
+    ) {
         if !self.has_session {
             self.due.clone_from(&self.logs);
         }
@@ -240,9 +341,13 @@ impl Fetcher {
         } else {
             FULL_FETCH
         };
-        let mut logs = &self.due - &self.delayed;
-        logs.retain(|log| !self.throttled.contains(log));
-        let (named, topics) = rows(table, &logs, turn.config.replica_fetch_max_bytes);
+        // Its grant makes a waiting log due again.
+        self.due.retain(|log| !catch_up.is_waiting(*log));
+        let config = turn.config;
+        let max_bytes = |log| {
+            (catch_up.max_bytes(log)).map_or(config.replica_fetch_max_bytes, |bytes| bytes as u32)
+        };
+        let (named, topics) = rows(table, &(&self.due - &self.delayed), max_bytes);
         let has_nothing_to_fetch = named.is_empty() && self.due.len() == self.logs.len();
         // A broker that fetched during a controlled shutdown might never finish its fsyncs, and would rejoin the ISRs that
         // it has just left.
@@ -251,23 +356,22 @@ impl Fetcher {
         }
         self.due = &self.due - &named;
         self.has_session = true;
-        let wait_ms = turn.config.replica_fetch_wait_max_ms;
-        self.in_flight = Some(call(turn, leader, session_epoch, topics, wait_ms));
+        let max_bytes = window.min(config.replica_fetch_response_max_bytes.into());
+        let limits = (config.replica_fetch_wait_max_ms, max_bytes as u32);
+        self.in_flight = Some(call(turn, leader, session_epoch, topics, limits));
     }
 
-    /// Ends the backoff of the delayed logs, and sends a Fetch.
-    fn on_timer(&mut self, turn: &mut Turn<'_>, leader: BrokerId, table: &ReplicaTable) {
-        mutant!(RefusedFetchRests => return self.fetch(turn, leader, table));
+    fn end_backoff(&mut self) {
+        mutant!(RefusedFetchRests => return);
         self.delayed.clear();
-        self.fetch(turn, leader, table);
     }
 
     /// Sends a Fetch that reports stored offsets, and asks for no records.
     fn report_stored(&mut self, turn: &mut Turn<'_>, leader: BrokerId, table: &ReplicaTable) {
         let logs = core::mem::take(&mut self.unreported);
-        let (named, topics) = rows(table, &logs, 0);
+        let (named, topics) = rows(table, &logs, |_| 0);
         if !named.is_empty() && !turn.is_stopping() {
-            call(turn, leader, INCREMENTAL_FETCH, topics, 0);
+            call(turn, leader, INCREMENTAL_FETCH, topics, (0, 0));
         }
     }
 
@@ -309,14 +413,14 @@ impl Fetcher {
 fn rows(
     table: &ReplicaTable,
     logs: &BTreeSet<LogId>,
-    max_bytes: u32,
+    max_bytes: impl Fn(LogId) -> u32,
 ) -> (BTreeSet<LogId>, Vec<FetchTopic>) {
     let mut topics: Vec<FetchTopic> = Vec::new();
     let mut named = BTreeSet::new();
     for &log in logs {
         let partition = table.get(log);
         let partition = partition.expect("a log is removed from its fetcher before it is deleted");
-        if let Some(row) = row(partition, max_bytes) {
+        if let Some(row) = row(partition, max_bytes(log)) {
             named.insert(log);
             push_row(&mut topics, partition.topic_id, row);
         }
@@ -367,7 +471,7 @@ fn call(
     leader: BrokerId,
     session_epoch: i32,
     topics: Vec<FetchTopic>,
-    max_wait_ms: u32,
+    (max_wait_ms, max_bytes): (u32, u32),
 ) -> CallId {
     let request = FetchRequest {
         replica_state: ReplicaState {
@@ -377,7 +481,7 @@ fn call(
         },
         max_wait_ms: max_wait_ms as i32,
         min_bytes: 1,
-        max_bytes: turn.config.replica_fetch_response_max_bytes as i32,
+        max_bytes: max_bytes as i32,
         session_epoch,
         topics,
         ..FetchRequest::default()

@@ -3,6 +3,8 @@
 //! A follower never truncates records that it knows to be committed, nor records from before an unclean election, which may exist nowhere
 //! else. Its replica fails instead, as `history/follower.rs` decides. `leading/divergence.rs` has the leader's side.
 
+use alloc::collections::BTreeMap;
+
 use super::Follower;
 use super::epoch_check::check_epochs;
 use crate::config::FlushPolicy;
@@ -14,9 +16,9 @@ use crate::mutant;
 use crate::notice::Notice;
 use crate::probe;
 use crate::protocol::FetchedPartition;
-use crate::records::Batch;
+use crate::records::{Batch, Marker};
 use crate::replica::maintenance::LogFiles;
-use crate::replica::partition::Partition;
+use crate::replica::partition::{Junction, Partition};
 use crate::turn::Turn;
 
 /// What a follower does with a Fetch response once its log agrees with the leader's, or is being truncated.
@@ -89,7 +91,7 @@ pub(in crate::replica) fn reconcile(
     }
 
     // 4. The batches could bring deleted keys back.
-    if restart_mixed_copy(turn, partition, follower, &part.batches) {
+    if truncate_mixed_copy(turn, partition, follower, &part.batches) {
         return Ok(NextStep::Fetch);
     }
     Ok(NextStep::Append)
@@ -149,53 +151,116 @@ pub(in crate::replica) fn truncate_to(
     Ok(())
 }
 
-/// Case 4: keeps a replica from copying one part of a compacted log from one leader and the rest from another. Returns true if it has
-/// truncated the whole log.
+/// Case 4: keeps a replica from combining parts of a compacted log that do not fit together. Returns true if it has truncated the log.
 ///
 /// Each replica compacts its own log. It drops a tombstone or a transaction marker only while all replicas are in the ISR, and so have it.
-/// That is not enough for a replica that later loses its data:
+/// That is not enough for a replica that is added later, or loses its data:
 ///
 /// 1. Key `k` has a value at offset 0 and a tombstone at offset 9. Broker 2 has dropped both, and broker 1 has not compacted yet.
 /// 2. Broker 3 gets an empty disk, and copies offsets 0 to 4 from broker 1.
 /// 3. Broker 2 becomes leader. If broker 3 took the rest from there, it would have the value without the tombstone.
 ///
-/// Compaction therefore flags the offsets from which it drops a deletion ([`DELETIONS_DROPPED`](crate::records::DELETIONS_DROPPED)). A
-/// follower appends a flagged batch only if all of its log comes from the current leader. A follower that has lost nothing is never sent
-/// one, because it had those offsets before they were flagged.
-fn restart_mixed_copy(
+/// Compaction therefore flags the offsets from which it drops a deletion ([`DELETIONS_DROPPED`](crate::records::DELETIONS_DROPPED)). Before
+/// a follower appends a flagged batch, it truncates the records from before the [`Junction`] that may need what was dropped. A follower that
+/// has lost nothing is never sent such a batch, because it had those offsets before they were flagged.
+fn truncate_mixed_copy(
     turn: &mut Turn<'_>,
     partition: &mut Partition,
     follower: Follower,
     batches: &[Batch],
 ) -> bool {
-    let Some((oldest, end)) = partition.log().map(|log| (log.oldest(), log.end())) else {
+    let Some(log) = partition.log() else {
         return false;
     };
-    let mut headers = batches.iter().map(Batch::header);
-    let is_flagged =
-        headers.any(|header| header.end_offset() > end && header.has_dropped_deletions());
-    if oldest == end && (is_flagged || partition.settings.compaction.is_some()) {
-        partition.copied_in_epoch = Some(follower.epoch);
-    }
-    let is_mixed = is_flagged && partition.copied_in_epoch != Some(follower.epoch);
-    mutant!(CopyFromTwoLeaders => is_mixed = false);
-    if !is_mixed {
+    let end = log.end();
+    // A response from before a truncation does not continue the log, and nothing of it is appended.
+    let continues = (batches.first()).is_some_and(|first| first.header().base_offset <= end);
+    let new = (batches.iter()).filter(|batch| continues && batch.header().end_offset() > end);
+    let flagged = new.clone().rfind(|it| it.header().has_dropped_deletions());
+    let flagged_end = flagged.map(|batch| batch.header().end_offset());
+    if flagged.is_none() && partition.settings.compaction.is_none() && partition.junction.is_none()
+    {
         return false;
     }
+    let junction = (partition.junction)
+        .filter(|junction| junction.epoch == follower.epoch && junction.offset <= end)
+        .unwrap_or(Junction {
+            epoch: follower.epoch,
+            offset: end,
+            is_truncated: false,
+            history: None,
+        });
+    let is_mixed = junction.offset > log.oldest();
+    mutant!(CopyFromTwoLeaders => is_mixed = false);
+    let to = flagged_end.filter(|_| is_mixed).and_then(|flagged_end| {
+        let to = first_deletable(log, junction.offset, flagged_end)
+            .or_else(|| first_without_marker(log, junction.offset, new));
+        probe!(CompactedCopyContinued if to.is_none());
+        // The records below the log start are deleted, and not worth keeping.
+        to.map(|to| if to > log.start() { to } else { log.oldest() })
+    });
+    partition.junction = Some(junction);
+    let Some(to) = to else {
+        return false;
+    };
     // A member of the ISR may be elected at any moment, so it must keep its log. It lacks such offsets only if it has lost committed
     // data, which `flush=os` allows.
     let image = turn.image.partition(partition.topic_id, partition.number);
     if image.is_some_and(|image| image.isr.contains(&turn.me())) {
         return false;
     }
-    partition.copied_in_epoch = Some(follower.epoch);
+    partition.junction = Some(Junction {
+        offset: to,
+        is_truncated: true,
+        history: partition.log().map(Log::compaction_history),
+        ..junction
+    });
     turn.notice(Notice::CopyRestarted {
         folder: partition.folder(),
         end,
+        to,
     });
     probe!(CompactedCopyRestarted);
-    LogFiles::new(partition).truncate(turn, Cut::To(oldest));
+    LogFiles::new(partition).truncate(turn, Cut::To(to));
     true
+}
+
+/// Returns the offset from which the records below `junction` may include a value that a tombstone below `flagged_end` deletes.
+fn first_deletable(log: &Log, junction: Offset, flagged_end: Offset) -> Option<Offset> {
+    let history = log.compaction_history();
+    if flagged_end > history.source_compacted || history.copied_end <= log.oldest() {
+        return Some(log.oldest());
+    }
+    if history.copied_end >= junction {
+        return None;
+    }
+    // This replica's own compaction may have merged the batches around that offset, and a truncation needs a batch boundary.
+    let segment = log.segments.iter().find(|it| it.end > history.copied_end);
+    let rewritten = segment.filter(|it| it.revision > 0);
+    Some(rewritten.map_or(history.copied_end, |it| it.base))
+}
+
+/// Returns the first offset of the oldest transaction that began below `junction`, and whose marker may have been dropped from `batches`.
+///
+/// The leader drops a marker once its own log has no records of the transaction. This log may still have some, and the producer's next
+/// marker would then decide their outcome. Only a hole can stand for a marker, because a marker is a batch of its own.
+fn first_without_marker<'a>(
+    log: &Log,
+    junction: Offset,
+    batches: impl Iterator<Item = &'a Batch>,
+) -> Option<Offset> {
+    let open = log.transactions.open();
+    let mut open = BTreeMap::from_iter(open.filter(|(_, first)| *first < junction));
+    for batch in batches {
+        let header = batch.header();
+        if header.is_hole() && header.has_dropped_deletions() {
+            return open.into_values().min();
+        }
+        if Marker::of(batch).is_some() {
+            open.remove(&header.producer_id);
+        }
+    }
+    None
 }
 
 impl Partition {
@@ -208,10 +273,14 @@ impl Partition {
             })
     }
 
-    /// Returns true if this follower has begun a copy of a compacted log with its present leader, and has nothing of it yet.
+    /// Returns true if this follower has truncated its copy of a compacted log, and has appended nothing since.
     pub(crate) fn is_starting_copy(&self) -> bool {
         self.following().is_some_and(|(follower, log)| {
-            self.copied_in_epoch == Some(follower.epoch) && log.end() == log.oldest()
+            (self.junction).is_some_and(|junction| {
+                junction.is_truncated
+                    && junction.epoch == follower.epoch
+                    && junction.offset == log.end()
+            })
         })
     }
 }

@@ -18,10 +18,11 @@ impl Replicas {
         let table = &mut self.table;
         match event {
             LogEvent::Compacted { generation, upto } => {
-                (self.maintenance).on_compacted(turn, table, id, generation, upto)
+                (self.maintenance).on_compacted(turn, table, &self.following, id, generation, upto)
             }
             LogEvent::Scrubbed => self.maintenance.on_scrubbed(turn, table),
             LogEvent::FsyncProgress => DiskHealth::on_fsync_progress(turn),
+            LogEvent::ThrottledBytesSent(bytes) => self.leading.charge_throttle(turn, bytes),
             // The replica was removed while the driver worked on its log.
             _ if table.get(id).is_none() => {}
             LogEvent::Opened(recovered) => self.on_opened(turn, id, recovered),
@@ -33,6 +34,11 @@ impl Replicas {
                 segment,
                 aborted,
             } => (table.files(id)).on_rewritten(turn, generation, gone, (&segment, &aborted)),
+            LogEvent::Undecoded => {
+                if let Some(log) = table.partition_mut(id).log_mut() {
+                    log.on_undecoded();
+                }
+            }
             LogEvent::Indexed {
                 generation,
                 segment,
@@ -72,7 +78,8 @@ impl Replicas {
         );
         let (cut_bytes, committed, covered) =
             (recovered.cut_bytes, recovered.committed, recovered.covered);
-        let log = recovered.into_log();
+        let mut log = recovered.into_log();
+        log.segments.on_recovered(turn.arrival_time());
         turn.notice(Notice::LogOpened {
             log: id,
             folder: partition.folder(),
@@ -91,7 +98,7 @@ impl Replicas {
         self.on_partition(turn, topic, number);
         let partition = self.table.partition_mut(id);
         if let Some((follower, _)) = partition.following() {
-            self.following.add(turn, id, follower.leader);
+            self.following.add(turn, partition, follower.leader);
         }
         // No new metadata has made it the leader, so nothing shows that the broker's session is alive.
         let needs_lease = partition.leading().is_some();
@@ -111,7 +118,7 @@ impl Replicas {
             return;
         }
         if partition.stored() > stored_before {
-            self.following.report_stored(turn, partition);
+            self.following.on_stored(turn, partition);
         }
         DiskHealth::await_fsync(turn, partition);
         on_log_advanced(turn, partition, stored_before, true);
@@ -123,7 +130,7 @@ impl Replicas {
         if !(partition.log_mut()).is_some_and(|log| log.on_flushed(upto, generation)) {
             return;
         }
-        self.following.report_stored(turn, partition);
+        self.following.on_stored(turn, partition);
         (self.disk_health).on_fsynced(turn, &mut self.table, &mut self.following, id);
         on_log_advanced(turn, self.table.partition_mut(id), stored_before, false);
         self.table.files(id).maybe_checkpoint(turn);

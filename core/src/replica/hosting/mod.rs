@@ -45,11 +45,6 @@ pub struct Replicas {
 }
 
 impl Replicas {
-    /// Returns all replicas.
-    pub fn iter(&self) -> impl Iterator<Item = &Partition> + '_ {
-        self.table.iter()
-    }
-
     pub(crate) fn table(&self) -> &ReplicaTable {
         &self.table
     }
@@ -63,8 +58,13 @@ impl Replicas {
     }
 
     /// Returns what the handler of a follower's Fetch works with.
-    pub(crate) fn leading_mut(&mut self) -> (&mut Leading, &ReplicaTable) {
-        (&mut self.leading, &self.table)
+    pub(crate) fn leading_mut(&mut self) -> &mut Leading {
+        &mut self.leading
+    }
+
+    /// Returns true if a follower's Fetch waits for the disk or for a throttle.
+    pub(crate) fn is_fetch_waiting(&self) -> bool {
+        self.following.is_waiting()
     }
 
     pub(crate) fn tiering(&self) -> &Tiering {
@@ -103,10 +103,14 @@ impl Replicas {
             TimerId::InSync => self.leading.send_alter_partition(turn, table),
             TimerId::Fetch(leader) => self.following.send_fetch(turn, table, leader),
             TimerId::Stored(leader) => self.following.send_stored(turn, table, leader),
-            TimerId::Throttle(log) => self.following.release(turn, log),
+            TimerId::Backpressure => self.following.on_backpressure_timer(turn, table),
+            TimerId::Join(log, follower) => Leading::on_join_timer(turn, table, log, follower),
             TimerId::Retention => Maintenance::on_retention_timer(turn, table),
             TimerId::Producers => self.maintenance.on_producers_timer(turn, table),
-            TimerId::Compaction => self.maintenance.on_compaction_timer(turn, table),
+            TimerId::Compaction => {
+                self.maintenance
+                    .on_compaction_timer(turn, table, &self.following)
+            }
             TimerId::Scrub => self.maintenance.on_scrub_timer(turn, table),
             TimerId::Flush(log) => {
                 (self.disk_health).on_log_timeout(turn, table.partition_mut(log))

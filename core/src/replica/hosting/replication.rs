@@ -124,7 +124,14 @@ impl Replicas {
         let mut applied = Applied::new(fetched.error_code != 0);
         for part in fetched.partitions {
             if let Some(log) = self.table.find(part.topic_id, part.partition) {
-                applied.add(log, !self.on_fetched_partition(turn, log, part));
+                let bytes = part.batches.iter().map(|it| u64::from(it.len())).sum();
+                let (high_watermark, epoch) = (part.high_watermark, part.epoch);
+                let is_applied = self.on_fetched_partition(turn, log, part);
+                let partition = self.table.partition(log);
+                let is_current = partition.role().epoch() == Some(epoch);
+                let known = (is_applied && is_current).then_some(high_watermark);
+                self.following.on_fetched(turn, partition, bytes, known);
+                applied.add(log, !is_applied);
             }
         }
         (self.following).on_applied(turn, &self.table, leader, call, applied);
@@ -159,17 +166,7 @@ impl Replicas {
         if !(is(ErrorCode::None) || is_current && is_out_of_range) {
             return false;
         }
-        let bytes = part
-            .batches
-            .iter()
-            .map(|batch| u64::from(batch.len()))
-            .sum();
-        let high_watermark = part.high_watermark;
-        if is_current && !self.apply_fetched(turn, id, follower, part) {
-            return false;
-        }
-        (self.following).throttle(turn, self.table.partition(id), bytes, high_watermark);
-        true
+        !is_current || self.apply_fetched(turn, id, follower, part)
     }
 
     /// Truncates the log, or appends to it. Returns as [`Self::on_fetched_partition`].

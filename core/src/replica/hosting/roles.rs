@@ -18,7 +18,6 @@ use crate::replica::history::{Provenance, Removal, Succession, open_replica};
 use crate::replica::leading::advance_high_watermark;
 use crate::replica::partition::Partition;
 use crate::replica::settings::{Settings, min_insync_replicas};
-use crate::replica::throttle::LeaderThrottle;
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 use crate::wire::{Str, Uuid};
@@ -66,9 +65,8 @@ impl Replicas {
             min_insync_replicas(topic_image, number, image, turn.config);
         partition.report_if_lost(turn, placed);
         partition.on_isr_membership(placed.isr.contains(&me));
-        if placed.isr.contains(&me) {
-            self.following.release(turn, id);
-        } else {
+        self.following.on_changed(turn, partition);
+        if !placed.isr.contains(&me) {
             // It can rejoin the ISR only with every committed record.
             partition.mark_verified();
         }
@@ -169,7 +167,7 @@ impl Replicas {
                 self.fail(turn, id, fault)
             });
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
-            self.following.add(turn, id, follower.leader);
+            (self.following).add(turn, self.table.partition(id), follower.leader);
         }
     }
 
@@ -253,8 +251,8 @@ impl Replicas {
 
     /// Applies the broker's dynamic configs.
     pub(crate) fn on_broker_configs(&mut self, turn: &mut Turn<'_>) {
-        self.following.reset_throttle();
-        *self.leading.throttle_mut() = LeaderThrottle::default();
+        self.following.reset_throttles(turn);
+        self.leading.reset_throttle();
         for topic_id in Vec::from_iter(self.table.topics()) {
             self.on_topic_configs(turn, topic_id);
         }
@@ -284,7 +282,7 @@ impl Replicas {
                 ),
                 ..settings
             };
-            self.following.release(turn, id);
+            self.following.on_changed(turn, partition);
             mutant!(SettingsMoveNothing => continue);
             // A lower `min.insync.replicas` may commit more.
             advance_high_watermark(turn, partition);

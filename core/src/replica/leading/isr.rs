@@ -3,7 +3,7 @@
 //! 1. The metadata makes the replica the leader, and names the ISR.
 //! 2. A follower's Fetch reports how much of its log is fsynced.
 //! 3. The high watermark advances to the lowest fsynced offset in the maximal ISR.
-//! 4. The leader proposes to add a follower that has caught up.
+//! 4. The leader proposes to add a follower that has caught up. It may hold the high watermark back for that (`joining.rs`).
 //! 5. It proposes to remove a follower that lags.
 //!
 //! `alter_partition.rs` sends a proposal to the controller, and the new ISR arrives with the metadata, at step 1. The maximal ISR is the
@@ -17,8 +17,9 @@ use core::time::Duration;
 use super::Leading;
 use super::divergence::{divergence, has_longer_log, is_tail_unverifiable};
 use super::isr_state::Wish;
+use super::joining::Candidate;
 use super::leader::{Leader, Progress};
-use crate::ids::{BrokerId, Offset};
+use crate::ids::{BrokerId, LogId, Offset};
 use crate::image::PartitionImage;
 use crate::mutant;
 use crate::notice::Notice;
@@ -49,6 +50,9 @@ impl Leading {
             });
         }
         let is_elected = partition.lead(image, self.is_session_unconfirmed);
+        if is_elected && let Some(log) = partition.log_mut() {
+            log.forget_old_producers(turn.expiry_time());
+        }
         // DeleteRecords does not wait for a replica that has left the ISR.
         let has_low_watermark_moved = partition.low_watermark(turn.me()) > low_watermark;
         mutant!(TrimUntold => has_low_watermark_moved = false);
@@ -131,7 +135,7 @@ impl Leading {
             turn.tell(partition.id, Change::Trimmed);
         }
         advance_high_watermark(turn, partition);
-        self.maybe_expand_isr(turn, partition, follower);
+        self.maybe_expand_isr(turn, partition, fetch);
         let leader = partition.leading();
         // A follower that gets records fetches again in any case.
         let gets_records = fetch.row.partition_max_bytes > 0
@@ -139,7 +143,8 @@ impl Leading {
         if !gets_records && !leader.is_some_and(|(leader, _)| leader.in_sync.is_settled(follower)) {
             self.sessions.request_fetch(key, Some(follower));
         }
-        if gets_records && progress.written < partition.hw() {
+        let is_awaited = leader.is_some_and(|(leader, _)| leader.holds_for(follower));
+        if gets_records && progress.written < partition.hw() && !is_awaited {
             self.sessions.on_lagging(key, follower);
         }
         fetch.fills_gap(turn, partition)
@@ -278,6 +283,9 @@ impl Partition {
             "high watermark {committed} beyond the log's end {}",
             log.end()
         );
+        let committed = leader
+            .held_at()
+            .map_or(committed, |held| committed.min(held));
         (committed > self.hw()).then_some(committed)
     }
 }
@@ -306,20 +314,43 @@ impl Leading {
         &mut self,
         turn: &mut Turn<'_>,
         partition: &mut Partition,
+        fetch: &FollowerFetch<'_>,
+    ) {
+        let (id, hw, follower) = (partition.id, partition.hw(), fetch.follower);
+        // A follower that has all of an unverified log may still lack committed records.
+        let may_join = turn.image.is_alive(follower) && !partition.is_unverified();
+        // If the follower were elected with an earlier log start offset, deleted records would reappear.
+        let start = partition.stored_start().min(partition.start());
+        let Some(leader) = partition.leader_mut() else {
+            return;
+        };
+        let progress = (leader.progress(follower)).filter(|it| may_join && start <= it.start);
+        if progress.is_some() && leader.welcome(follower, hw) {
+            self.isr_changes.submit(turn, id);
+        }
+        let in_sync = &leader.in_sync;
+        let can_propose = in_sync.wish == Wish::None && in_sync.all().all(|id| id != follower);
+        let candidate = progress.filter(|_| can_propose).map(|progress| Candidate {
+            flushed: progress.flushed.max(0),
+            required: hw.max(leader.start),
+            asks_for_records: fetch.row.partition_max_bytes > 0,
+        });
+        if leader.advance_join(turn, (id, follower), candidate) {
+            advance_high_watermark(turn, partition);
+        }
+    }
+
+    /// Handles `TimerId::Join`, which may outlive the leader that armed it.
+    pub(in crate::replica) fn on_join_timer(
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        log: LogId,
         follower: BrokerId,
     ) {
-        // A follower that has all of an unverified log may still lack committed records.
-        if !turn.image.is_alive(follower) || partition.is_unverified() {
-            return;
-        }
-        let (id, hw) = (partition.id, partition.hw());
-        // If the follower were elected with an earlier log start offset, deleted records would reappear.
-        let start = Some(partition.stored_start().min(partition.start()));
-        if let Some(leader) = partition.leader_mut()
-            && start <= leader.progress(follower).map(|progress| progress.start)
-            && leader.welcome(follower, hw)
+        if let Some(partition) = table.get_mut(log)
+            && (partition.leader_mut()).is_some_and(|it| it.on_join_timer(turn, log, follower))
         {
-            self.isr_changes.submit(turn, id);
+            advance_high_watermark(turn, partition);
         }
     }
 }

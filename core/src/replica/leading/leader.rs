@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 
 use super::isr_state::InSync;
+use super::joining::Join;
 use super::lease::Lease;
 use crate::ids::{BrokerId, Epoch, Offset};
 use crate::lazy_map::LazyMap;
@@ -33,6 +34,8 @@ pub struct Leader {
     pub(super) followers: BTreeMap<BrokerId, Progress>,
     /// The offset that each follower must have fsynced when its lag timer fires next.
     pub(super) lag_targets: LazyMap<BrokerId, Offset>,
+    /// The followers outside the ISR that trail the high watermark.
+    pub(super) joins: LazyMap<BrokerId, Join>,
     /// The producers that the log does not know.
     pub strangers: Strangers,
     /// The transactions that are being verified, or were.
@@ -49,6 +52,7 @@ impl Leader {
             in_sync,
             followers: BTreeMap::new(),
             lag_targets: LazyMap::default(),
+            joins: LazyMap::default(),
             strangers: Strangers::default(),
             admissions: Admissions::default(),
             lease: Lease::default(),

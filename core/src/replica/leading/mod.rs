@@ -4,6 +4,7 @@ mod alter_partition;
 mod divergence;
 mod isr;
 mod isr_state;
+mod joining;
 mod leader;
 mod lease;
 mod sessions;
@@ -17,7 +18,8 @@ pub(crate) use lease::SessionState;
 pub(crate) use sessions::INCREMENTAL_FETCH;
 pub(super) use sessions::{FULL_FETCH, push_row};
 
-use super::throttle::LeaderThrottle;
+use super::throttle::{Account, Throttle};
+use crate::turn::Turn;
 use alter_partition::IsrChanges;
 use sessions::FollowerSessions;
 
@@ -25,7 +27,7 @@ use sessions::FollowerSessions;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Leading {
     sessions: FollowerSessions,
-    throttle: LeaderThrottle,
+    throttle: Account,
     isr_changes: IsrChanges,
     /// This broker's session at the controller may have expired, so every leader counts its followers' fetches.
     is_session_unconfirmed: bool,
@@ -42,11 +44,19 @@ impl Leading {
         &mut self.sessions
     }
 
-    pub(crate) fn throttle(&self) -> &LeaderThrottle {
-        &self.throttle
+    pub(crate) fn throttle(&self) -> Account {
+        self.throttle
     }
 
-    pub(crate) fn throttle_mut(&mut self) -> &mut LeaderThrottle {
-        &mut self.throttle
+    /// Counts the throttled bytes of a response.
+    pub(super) fn charge_throttle(&mut self, turn: &Turn<'_>, bytes: u64) {
+        if let Some(rate) = Throttle::Leader.rate(turn) {
+            self.throttle.charge(turn.now.mono, bytes, rate);
+        }
+    }
+
+    /// Forgets what was sent at the previous rate.
+    pub(super) fn reset_throttle(&mut self) {
+        self.throttle = Account::default();
     }
 }

@@ -16,6 +16,7 @@ use crate::mirror::WAY_BACK;
 use crate::mutant;
 use crate::notice::Notice;
 use crate::probe;
+use crate::replica::following::Following;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -38,12 +39,16 @@ pub(super) struct CompactionScheduler {
 
 impl CompactionScheduler {
     /// Starts to compact the next log that is due, unless a compaction is in progress.
-    fn start_next(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable) {
+    ///
+    /// A follower that is behind needs the disk for its copy, and gets records that its leader has mostly compacted already.
+    fn start_next(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable, following: &Following) {
         if self.is_running || !turn.config.compaction || turn.is_stopping() {
             return;
         }
         for slot in (self.next_slot..table.slot_count()).chain(0..self.next_slot) {
-            let Some(partition) = table.get_mut(LogId(slot as u32)) else {
+            let Some(partition) =
+                (table.get_mut(LogId(slot as u32))).filter(|it| !following.is_behind(it.id))
+            else {
                 continue;
             };
             if let Some(compaction) = due(turn, partition) {
@@ -68,11 +73,12 @@ impl Maintenance {
         &mut self,
         turn: &mut Turn<'_>,
         table: &mut ReplicaTable,
+        following: &Following,
     ) {
         turn.arm(TimerId::Compaction, compaction_interval(turn));
         super::checkpoints::sweep(turn, table);
         super::offset_indexes::sweep(turn, table);
-        self.compaction.start_next(turn, table);
+        self.compaction.start_next(turn, table, following);
     }
 
     /// Handles the end of a compaction. `upto` is the offset that it reached, or `None` if it did not complete.
@@ -80,6 +86,7 @@ impl Maintenance {
         &mut self,
         turn: &mut Turn<'_>,
         table: &mut ReplicaTable,
+        following: &Following,
         id: LogId,
         generation: Gen,
         upto: Option<Offset>,
@@ -109,7 +116,7 @@ impl Maintenance {
             LogFiles::new(partition).checkpoint(turn);
         }
         if compacted.is_some() {
-            self.compaction.start_next(turn, table);
+            self.compaction.start_next(turn, table, following);
         }
     }
 }
@@ -148,7 +155,7 @@ impl LogFiles<'_> {
 
 /// Returns the compaction that is due for this log, if any.
 fn due(turn: &Turn<'_>, partition: &mut Partition) -> Option<Compaction> {
-    let rules = partition.settings.compaction?;
+    let mut rules = partition.settings.compaction?;
     if partition.is_cleanup_suspended(turn) {
         return None;
     }
@@ -172,7 +179,12 @@ fn due(turn: &Turn<'_>, partition: &mut Partition) -> Option<Compaction> {
     let drops_tombstones = all_in_sync && partition.tier.is_none();
     mutant!(TieredTombstoneDropped => drops_tombstones = all_in_sync);
     mutant!(ForgetDeletionsEarly => drops_tombstones = true);
-    let (safe, wall) = (partition.safe(), turn.now.wall);
+    // A clock that is ahead must not end `delete.retention.ms` or `min.compaction.lag.ms` early.
+    let drops_tombstones = drops_tombstones && !turn.is_expiry_delayed();
+    if rules.min_lag_ms > 0 {
+        rules.min_lag_ms = rules.min_lag_ms.saturating_add(turn.clock_lead_ms());
+    }
+    let (safe, wall) = (partition.safe(), turn.write_time());
     let stable = safe.min(partition.stable());
     let log = partition.log_mut()?;
     if log.end() <= safe {

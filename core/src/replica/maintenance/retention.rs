@@ -19,9 +19,17 @@ impl Maintenance {
     pub(in crate::replica) fn on_retention_timer(turn: &mut Turn<'_>, table: &mut ReplicaTable) {
         arm_retention(turn);
         for partition in table.iter_mut() {
+            // A clock that was years ahead for a moment must not stop retention for years.
+            if let Some(log) = partition.log_mut() {
+                (log.segments).reset_arrivals(turn.arrival_time(), |time| turn.is_in_future(time));
+            }
             if partition.tier.is_none()
                 && !partition.is_cleanup_suspended(turn)
-                && let Some(start) = retained_start(partition, turn.now.wall)
+                && let Some(start) = retained_start(
+                    partition,
+                    turn.expiry_time(),
+                    turn.config.retention_counts_arrival,
+                )
             {
                 LogFiles::new(partition).delete_below(turn, start);
             }
@@ -77,7 +85,7 @@ pub(super) fn producer_check_interval(turn: &Turn<'_>) -> Duration {
 }
 
 /// Returns the log start offset that retention demands of a leader, if it is a later one. It seals an active segment that has expired.
-fn retained_start(partition: &mut Partition, wall: Wall) -> Option<Offset> {
+fn retained_start(partition: &mut Partition, wall: Wall, counts_arrival: bool) -> Option<Offset> {
     let (_, log) = partition.leading()?;
     // The records of an open transaction are kept.
     let limit = partition.safe().min(partition.stable());
@@ -88,7 +96,7 @@ fn retained_start(partition: &mut Partition, wall: Wall) -> Option<Offset> {
         (settings.retention_ms)
             .is_some_and(|ms| timestamp >= 0 && timestamp < wall.0.saturating_sub(ms))
     };
-    if is_too_old(log.segments.active().max_timestamp) && log.end() <= limit {
+    if is_too_old(log.segments.active().retained_since(counts_arrival)) && log.end() <= limit {
         log.seal();
     }
     let mut later_bytes = log.segments.size();
@@ -100,7 +108,8 @@ fn retained_start(partition: &mut Partition, wall: Wall) -> Option<Offset> {
         let is_hole = segment.revision > 0 && segment.size == HEADER_LEN as u64;
         // So is a segment without timestamps, which is at least as old as the next.
         let is_timeless = segment.max_timestamp < 0;
-        let is_expired = segment.size > 0 && (is_too_old(segment.max_timestamp) || is_too_large);
+        let is_expired = segment.size > 0
+            && (is_too_old(segment.retained_since(counts_arrival)) || is_too_large);
         if !(is_expired || is_hole || is_timeless) || segment.end > limit {
             break;
         }

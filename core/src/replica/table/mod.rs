@@ -37,6 +37,10 @@ impl ReplicaTable {
         self.iter_from(LogId(0))
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.logs.values().map(BTreeMap::len).sum()
+    }
+
     /// Returns the replicas whose log ids are at least `id`.
     pub(crate) fn iter_from(&self, id: LogId) -> impl Iterator<Item = &Partition> + '_ {
         let slots = self.slots.get(id.index()..).unwrap_or_default();

@@ -80,12 +80,9 @@ impl ReplicaTable {
                 id,
                 partition.plan_remote_read(turn.image, from, min_timestamp)?,
             );
-            Some(Planned {
-                pool: Some(pool),
-                operation,
-            })
+            Some(Planned { pool, operation })
         };
-        let local = |from, timestamp: Option<i64>| {
+        let local = |pool, from, timestamp: Option<i64>| {
             let plan = log.plan(id, log.go_on(from), limit, max_bytes)?;
             let has_index_file = log
                 .segments
@@ -95,19 +92,16 @@ impl ReplicaTable {
                 Some(timestamp) => Operation::Search(plan, timestamp),
                 None => Operation::Read(plan),
             };
-            Some(Planned {
-                pool: None,
-                operation,
-            })
+            Some(Planned { pool, operation })
         };
         match read.owner {
             Owner::Groups(_) | Owner::Transactions(_) | Owner::Comparison { is_remote: false } => {
-                local(from, None)
+                local(Pool::LocalLoad, from, None)
             }
             Owner::Comparison { is_remote: true } => {
                 let read = partition.plan_read_of_object(turn.image, from)?;
                 Some(Planned {
-                    pool: Some(Pool::RemoteSearch),
+                    pool: Pool::RemoteSearch,
                     operation: Operation::Remote(id, read),
                 })
             }
@@ -115,6 +109,7 @@ impl ReplicaTable {
                 .and_then(|_| remote(Pool::RemoteSearch, Some(search.timestamp)))
                 .or_else(|| {
                     local(
+                        Pool::LocalSearch,
                         from.max(near_time(log, search.timestamp)?),
                         Some(search.timestamp),
                     )
@@ -149,7 +144,7 @@ impl ReplicaTable {
                 }
                 let operation = Operation::Scan(Scan { plan, has_records }, aborted);
                 Some(Planned {
-                    pool: Some(Pool::LocalShare),
+                    pool: Pool::LocalShare,
                     operation,
                 })
             }

@@ -27,7 +27,7 @@ impl Partition {
 
     /// Returns what this leader wants and the metadata does not have yet.
     fn remote_change(&self, image: &Image) -> Option<RemoteLogChange> {
-        self.leading()?;
+        let (_, log) = self.leading()?;
         let (tier, remote) = (
             self.tier.as_ref()?,
             image.remote_log(self.topic_id, self.number)?,
@@ -48,6 +48,8 @@ impl Partition {
             attempt,
             base_offset,
             segment: RemoteSegment::pack(segment.as_slice()),
+            arrival_ms: segment
+                .map_or(-1, |it| log.segments.arrival_between(base_offset, it.end).0),
         })
     }
 }

@@ -4,6 +4,7 @@
 
 use super::Tiering;
 use crate::ids::{LogId, Offset, ReadId};
+use crate::image::Image;
 use crate::remote::Cause;
 use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
@@ -24,9 +25,21 @@ impl Partition {
         let failed = self.tier.as_ref()?.failed_read?;
         (failed.from >= self.start()).then_some(failed.cause)
     }
+
+    /// Returns true if neither an object nor the local log has an offset that lies between them.
+    pub(crate) fn is_in_gap(&self, offset: Offset) -> bool {
+        let gap = self.remote_end().zip(self.log());
+        gap.is_some_and(|(end, log)| (end..log.start()).contains(&offset))
+    }
 }
 
 impl Tiering {
+    /// Returns true if a failed read shows that its object is lost. A broker that may have the wrong store proves nothing, because
+    /// another leader may still find the object.
+    pub(crate) fn proves_loss(&self, image: &Image, cause: Cause) -> bool {
+        matches!(cause, Cause::Missing | Cause::Corrupt) && !self.may_be_wrong_store(image)
+    }
+
     pub(in crate::replica) fn on_chunk(
         &mut self,
         turn: &mut Turn<'_>,

@@ -346,14 +346,18 @@ impl Tiering {
 
     /// Returns true if a read has failed because of the store, and not because of its object. The timer then fires after a backoff.
     pub(super) fn maybe_retry(&mut self, turn: &mut Turn<'_>, cause: Cause) -> bool {
-        let may_be_wrong =
-            turn.image.store_id().is_some() && !self.check.is_cluster_store(turn.image);
         let is_retried = turn.config.has_remote_storage
-            && (is_outage(cause) || cause == Cause::Archived || may_be_wrong);
+            && (is_outage(cause)
+                || cause == Cause::Archived
+                || self.may_be_wrong_store(turn.image));
         if is_retried {
             self.schedule_retry(turn);
         }
         is_retried
+    }
+
+    fn may_be_wrong_store(&self, image: &Image) -> bool {
+        image.store_id().is_some() && !self.check.is_cluster_store(image)
     }
 
     fn schedule_retry(&mut self, turn: &mut Turn<'_>) {

@@ -10,7 +10,7 @@ use crate::replica::table::ReplicaTable;
 use crate::time::Wall;
 use crate::turn::Turn;
 
-/// Returns the end of the oldest segments that exceed `limits`, up to `max_end`. A segment is its end, size and greatest timestamp.
+/// Returns the end of the oldest segments that exceed `limits`, up to `max_end`. A segment is its end, its size, and the time from which it counts.
 fn expired_end(
     segments: impl Iterator<Item = (Offset, u64, i64)>,
     mut size: u64,
@@ -41,7 +41,7 @@ fn expired_end(
 impl Partition {
     /// Applies `retention.*`, and seals an active segment that has outlived either retention, or has the records of a lost object.
     pub(super) fn expire_tiered(&mut self, turn: &Turn<'_>) {
-        let now = turn.now.wall;
+        let now = turn.expiry_time();
         let Some(((_, log), remote)) = self
             .leading()
             .zip(turn.image.remote_log(self.topic_id, self.number))
@@ -49,12 +49,15 @@ impl Partition {
             return;
         };
         let (settings, newest) = (self.settings, log.segments.active().max_timestamp);
+        let counts_arrival = turn.config.retention_counts_arrival;
+        let retained_since = log.segments.active().retained_since(counts_arrival);
         let total = Limits {
             ms: settings.retention_ms,
             bytes: None,
         };
         let is_too_old = newest >= 0
-            && (total.is_too_old(newest, now) || settings.tiering.local.is_too_old(newest, now));
+            && (total.is_too_old(retained_since, now)
+                || settings.tiering.local.is_too_old(newest, turn.now.wall));
         // Replicas roll at different offsets, and only a sealed segment is uploaded.
         let has_lost_object = (self.repairable(turn.image))
             .is_some_and(|lost| lost.start >= log.segments.active().base);
@@ -62,14 +65,15 @@ impl Partition {
             self.log_mut().expect("it leads").seal();
         }
         if !self.is_cleanup_suspended(turn)
-            && let Some(start) = self.retained_start(remote, now)
+            && let Some(start) = self.retained_start(turn, remote)
         {
             self.request_remote_start(start);
         }
     }
 
     /// Returns where the partition should start by `retention.*`, if later than its first segment.
-    fn retained_start(&self, remote: &RemoteLog, now: Wall) -> Option<Offset> {
+    fn retained_start(&self, turn: &Turn<'_>, remote: &RemoteLog) -> Option<Offset> {
+        let (now, counts_arrival) = (turn.expiry_time(), turn.config.retention_counts_arrival);
         let (_, log) = self.leading()?;
         let uploaded = self.remote_end().unwrap_or(0);
         // A segment that is partly uploaded does not count, so that no byte counts twice.
@@ -77,10 +81,16 @@ impl Partition {
         mutant!(UploadedBytesCountTwice => local_from = 0);
         let local = || (log.segments.iter()).filter(|segment| segment.base >= local_from);
         let size = remote.size() + local().map(|segment| segment.size).sum::<u64>();
-        let remote = remote
-            .segments()
-            .iter()
-            .map(|segment| (segment.end, segment.size.into(), segment.max_timestamp));
+        let remote = (remote.segments().iter()).map(|segment| {
+            let late = remote
+                .late_arrival(segment)
+                .filter(|time| counts_arrival && !turn.is_in_future(*time));
+            (
+                segment.end,
+                segment.size.into(),
+                late.unwrap_or(segment.max_timestamp),
+            )
+        });
         let straddling = log
             .segments
             .iter()
@@ -90,11 +100,12 @@ impl Partition {
             bytes: self.settings.retention_bytes,
         };
         // Its size is unknown, but its age must still hold up the segments after it.
-        let straddling = straddling.map(|segment| (segment.end, 1, segment.max_timestamp));
+        let straddling =
+            straddling.map(|segment| (segment.end, 1, segment.retained_since(counts_arrival)));
         let size = size + u64::from(straddling.is_some());
         let all = remote
             .chain(straddling)
-            .chain(local().map(|segment| (segment.end, segment.size, segment.max_timestamp)));
+            .chain(local().map(|it| (it.end, it.size, it.retained_since(counts_arrival))));
         expired_end(
             all,
             size,

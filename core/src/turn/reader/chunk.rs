@@ -32,6 +32,8 @@ pub(crate) struct Chunk {
     pub(crate) remote_end: Option<Offset>,
     /// For one that has failed: why.
     pub(crate) failure: Option<Cause>,
+    /// The failure is a missing or corrupt object, so a retry cannot help.
+    pub(crate) is_lost: bool,
 }
 
 /// What a share group needs to know of a batch.
@@ -67,6 +69,11 @@ impl Chunk {
         });
         (self.aborted, self.bytes, self.remote_end) =
             (aborted.collect(), records.batches, Some(records.end));
+    }
+
+    /// Returns true if the records were deleted while the read was queued, or while it ran in the object store.
+    pub(crate) fn is_obsolete(&self) -> bool {
+        self.position.is_none() && self.remote_end.is_none() && self.failure.is_none()
     }
 
     /// Returns the whole batches, up to the first one whose checksum is wrong.
@@ -179,6 +186,7 @@ mod tests {
         };
         let chunk = Chunk {
             failure: None,
+            is_lost: false,
             id: ReadId(1),
             read: Read {
                 owner,

@@ -80,8 +80,7 @@ pub(crate) struct Reader {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Entry {
     read: Read,
-    /// A local load or search takes no slot, because a failed log never completes it.
-    pool: Option<Pool>,
+    pool: Pool,
     state: State,
 }
 
@@ -100,8 +99,8 @@ enum State {
 }
 
 impl Entry {
-    fn slot(&self) -> Option<(Pool, Client)> {
-        Some((self.pool?, Client::of(&self.read.owner)))
+    fn slot(&self) -> (Pool, Client) {
+        (self.pool, Client::of(&self.read.owner))
     }
 }
 
@@ -115,7 +114,6 @@ impl Reader {
         match self.reads.get_mut(&id) {
             Some(
                 entry @ Entry {
-                    pool: Some(_),
                     state: State::Running { .. } | State::Cancelled,
                     ..
                 },
@@ -125,10 +123,8 @@ impl Reader {
     }
 
     fn remove(&mut self, id: ReadId) {
-        if let Some(entry) = self.reads.remove(&id)
-            && let Some(slot) = entry.slot()
-        {
-            self.slots.leave(slot, id);
+        if let Some(entry) = self.reads.remove(&id) {
+            self.slots.leave(entry.slot(), id);
         }
     }
 
@@ -142,8 +138,7 @@ impl Reader {
 
     /// Returns true if other reads wait for the slot that a chunk holds.
     pub(crate) fn is_contended(&self, id: ReadId) -> bool {
-        let pool = self.reads.get(&id).and_then(|entry| entry.pool);
-        pool.is_some_and(|pool| self.slots.has_queue(pool))
+        (self.reads.get(&id)).is_some_and(|entry| self.slots.has_queue(entry.pool))
     }
 
     /// Ends a read with the driver's result. Returns `None` if it was cancelled.
@@ -158,10 +153,11 @@ impl Reader {
                 position,
                 remote_end: None,
                 failure: None,
+                is_lost: false,
             }),
             _ => None,
         };
-        if chunk.is_none() || !entry.pool.is_some_and(Pool::holds_chunks) {
+        if chunk.is_none() || !entry.pool.holds_chunks() {
             self.remove(id);
         }
         chunk
@@ -169,25 +165,28 @@ impl Reader {
 }
 
 impl Turn<'_> {
-    pub(crate) fn has_slot(&self, pool: Option<Pool>) -> bool {
-        pool.is_none_or(|pool| self.reader.slots.is_free(pool, self.limit_cap))
+    pub(crate) fn has_slot(&self, pool: Pool) -> bool {
+        self.reader.slots.is_free(pool, self.limit_cap)
     }
 
     pub(crate) fn submit(&mut self, read: Read, planned: Planned) -> ReadId {
-        let (id, can_start) = (self.next_read(), self.has_slot(planned.pool));
+        let id = self.next_read();
+        self.start_or_queue(id, read, planned);
+        id
+    }
+
+    fn start_or_queue(&mut self, id: ReadId, read: Read, planned: Planned) {
+        let can_start = self.has_slot(planned.pool);
         let mut entry = Entry {
             read,
             pool: planned.pool,
             state: State::Queued,
         };
-        if let Some(slot) = entry.slot() {
-            self.reader.slots.enter(slot, id, can_start);
-        }
+        self.reader.slots.enter(entry.slot(), id, can_start);
         if can_start {
             entry.state = planned.start(self, id);
         }
         self.reader.reads.insert(id, entry);
-        id
     }
 
     /// Gives the free slots to queued reads. Each is planned again, because its log may have changed meanwhile.
@@ -195,7 +194,13 @@ impl Turn<'_> {
         while let Some(id) = self.reader.slots.promote(self.limit_cap)
             && let Some(mut entry) = self.reader.reads.remove(&id)
         {
-            entry.state = match plan(self, &entry.read).filter(|one| one.pool == entry.pool) {
+            entry.state = match plan(self, &entry.read) {
+                // Its records have moved to the other tier. The id keeps its place in the order of arrival.
+                Some(planned) if planned.pool != entry.pool => {
+                    self.reader.slots.leave(entry.slot(), id);
+                    self.start_or_queue(id, entry.read, planned);
+                    continue;
+                }
                 Some(planned) => planned.start(self, id),
                 None => {
                     self.next.push_back(Next::NothingToRead(id));

@@ -14,7 +14,7 @@ use crate::scan::Scan;
 use crate::turn::Turn;
 
 pub(crate) struct Planned {
-    pub(crate) pool: Option<Pool>,
+    pub(crate) pool: Pool,
     pub(crate) operation: Operation,
 }
 
@@ -44,7 +44,7 @@ impl Planned {
             ),
             Operation::Remote(log, read) => {
                 let id = match self.pool {
-                    Some(Pool::RemoteFetch) => RemoteId::Fetch(log, read.from),
+                    Pool::RemoteFetch => RemoteId::Fetch(log, read.from),
                     _ => RemoteId::Search(id),
                 };
                 (

@@ -10,6 +10,9 @@ use crate::wire::Str;
 /// A kind of read with its own slots, so that no kind can starve another.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Pool {
+    /// Coordinators that load, and comparisons after a recovery.
+    LocalLoad,
+    LocalSearch,
     LocalShare,
     RemoteShare,
     RemoteFetch,
@@ -21,6 +24,7 @@ impl Pool {
         limit_cap.limit(match self {
             Self::LocalShare => 64,
             Self::RemoteShare | Self::RemoteFetch => 32,
+            Self::LocalLoad | Self::LocalSearch => 16,
             Self::RemoteSearch => 8,
         })
     }

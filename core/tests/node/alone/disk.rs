@@ -175,6 +175,7 @@ impl Alone {
             }
             Effect::Close(conn) => self.closed.push(conn),
             Effect::Yield => self.yields += 1,
+            Effect::MeasureDisk => {}
             Effect::Notice(notice) if !notice.is_recurring() => self.noted.push(notice),
             Effect::Notice(notice) if !self.notices.contains(&notice) => self.notices.push(notice),
             Effect::Exit => self.has_exited = true,

@@ -39,6 +39,7 @@ const ID: Str = Str::from_static("id");
 /// A node that coordinates all groups and transactions, and has another topic of two partitions.
 fn coordinator() -> Alone {
     let mut alone = Alone::with(|config| {
+        config.keeps_offsets = false;
         (config.offsets_partitions, config.transactions_partitions) = (1, 1);
         (
             config.group_initial_rebalance_delay_ms,

@@ -1,4 +1,3 @@
-use highwater_core::Wall;
 use highwater_core::wire::generated::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
@@ -210,7 +209,7 @@ fn transactions_are_asked_about() {
     });
     asked.ask("one more id", 4, request);
     // Five seconds later.
-    asked.alone.now.wall = Wall(5000);
+    asked.alone.pass_until(5000);
     for (why, state, producers, duration, pattern) in [
         ("all transactions", "", vec![], -1, None),
         ("those that are open", "Ongoing", vec![], -1, None),

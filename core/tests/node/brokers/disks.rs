@@ -183,7 +183,7 @@ fn who_has_more_than_a_leader_had_goes_on_once_another_leads() {
     let record = FetchedPartition {
         batches: vec![placed(0, 0)],
         high_watermark: 1,
-        ..nothing
+        ..nothing.clone()
     };
     alone.answer_fetch(OTHER, record);
     let parts = FetchedPartition {

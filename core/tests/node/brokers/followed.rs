@@ -439,7 +439,8 @@ fn a_leader_does_not_admit_a_tail_that_it_cannot_verify() {
         9,
         produce_of(NewRecord::default(), 1, 1000, &[("both", number)]),
     );
-    alone.now.wall.0 += 1;
+    alone.pass_until(1);
+    alone.confirm_clock(OTHER);
     alone.fire(TimerId::Retention);
     assert_eq!(log(&alone, number).oldest(), 1);
     // The follower's last record is of the former epoch 0, of the current epoch 1, or it has none.

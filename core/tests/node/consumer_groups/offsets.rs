@@ -147,7 +147,7 @@ fn offsets_of_a_subscribed_topic_cannot_be_deleted() {
 
 #[test]
 fn offsets_expire_when_their_topic_is_not_subscribed_or_the_group_has_been_empty_for_long() {
-    let alone = &mut coordinator();
+    let alone = &mut coordinator_with(|config| config.keeps_offsets = false);
     let mut a = Member::new("a");
     a.beat(alone);
     for topic in [TOPIC, "t"] {

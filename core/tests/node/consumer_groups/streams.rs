@@ -22,6 +22,7 @@ fn ready(standbys: u32) -> Alone {
     let mut alone = coordinator_with(|config| {
         config.streams_groups.initial_rebalance_delay_ms = 0;
         config.streams_groups.num_standby_replicas = standbys;
+        config.keeps_offsets = false;
     });
     alone.create_topic(CHANGELOG, 4, 1);
     alone

@@ -116,3 +116,18 @@ fn what_was_read_for_a_former_coordinator_is_nothing_to_the_next() {
     alone.give_read();
     assert_eq!(committed(&mut alone), 7);
 }
+
+#[test]
+fn a_load_waits_for_a_slot() {
+    let mut alone = coordinator();
+    commit(&mut alone, 1, 0);
+    // Each load has a read outstanding, which keeps its slot although the next epoch cancels it.
+    alone.reads_late = true;
+    for _ in 0..20 {
+        alone.elect("__consumer_offsets", 1);
+    }
+    assert_eq!(alone.read.len(), 16);
+    alone.reads_late = false;
+    alone.give_read();
+    assert_eq!(committed(&mut alone), 7);
+}

@@ -9,7 +9,7 @@ fn what_a_transaction_wrote_is_not_deleted_before_it_has_ended() {
     let mut alone = node_with(|config| config.segment_bytes = 100);
     let by = writer(&mut alone);
     let start = |alone: &Alone| partition(alone, "t").log().map(|log| log.start());
-    alone.now.wall = Wall(i64::from(u32::MAX));
+    alone.pass_until(i64::from(u32::MAX));
     alone.fire(TimerId::Retention);
     assert_eq!(start(&alone), Some(0));
     assert_eq!(end(&mut alone, by, true), 0);

@@ -19,7 +19,7 @@ fn told(alone: &mut Alone, code: ErrorCode) {
 
 #[test]
 fn a_transactional_id_and_what_becomes_of_it() {
-    let mut alone = node();
+    let mut alone = node_with(|config| config.keeps_offsets = false);
     alone.register(OTHER);
     alone.create_topic("both", 1, 2);
     alone.makeshift = true;

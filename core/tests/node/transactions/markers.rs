@@ -408,7 +408,7 @@ fn who_cannot_write_its_markers_is_left_alone_for_longer_and_longer() {
     let mut alone = node();
     alone.register(OTHER);
     alone.create_topic("both", 1, 2);
-    alone.now.wall = Wall(5000);
+    alone.now.wall.0 = 5000;
     let (_, by) = init(&mut alone);
     assert_eq!(add_to(&mut alone, by, &[("both", 0)]), [0]);
     alone.makeshift = true;

@@ -16,6 +16,8 @@ pub struct AlterPartitionReassignmentsRequest {
     pub allow_replication_factor_change: bool,
     /// Versions 0+.
     pub topics: Vec<ReassignableTopic>,
+    /// Versions 0+, tag 9001. Highwater's own.
+    pub fixed_topics: Vec<Str>,
 }
 
 impl Default for AlterPartitionReassignmentsRequest {
@@ -24,6 +26,7 @@ impl Default for AlterPartitionReassignmentsRequest {
             timeout_ms: 60000,
             allow_replication_factor_change: true,
             topics: Vec::new(),
+            fixed_topics: Vec::new(),
         }
     }
 }
@@ -32,12 +35,19 @@ impl Part for AlterPartitionReassignmentsRequest {
     const LEAST: usize = 6;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             timeout_ms: r.i32()?,
             allow_replication_factor_change: if v >= 1 { r.bool()? } else { true },
             topics: r.array(true, v)?,
+            fixed_topics: Vec::new(),
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 => it.fixed_topics = r.strings(true)?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -53,7 +63,12 @@ impl Part for AlterPartitionReassignmentsRequest {
             )?;
         }
         w.array(true, v, &self.topics)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if !self.fixed_topics.is_empty() {
+            let tag = w.open_tag(&tags, 9001);
+            w.strings(true, &self.fixed_topics)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -42,7 +42,7 @@ impl Part for AlterRemoteLogsRequest {
 }
 
 /// `RemoteLogChange` of `AlterRemoteLogsRequest`, version 0.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RemoteLogChange {
     /// Versions 0+.
     pub topic_id: Uuid,
@@ -60,13 +60,31 @@ pub struct RemoteLogChange {
     pub base_offset: i64,
     /// Versions 0+.
     pub segment: Bytes,
+    /// Versions 0+, tag 0, default -1.
+    pub arrival_ms: i64,
+}
+
+impl Default for RemoteLogChange {
+    fn default() -> Self {
+        Self {
+            topic_id: Uuid::ZERO,
+            generation: 0,
+            partition: 0,
+            leader_epoch: 0,
+            start_offset: 0,
+            attempt: 0,
+            base_offset: 0,
+            segment: Bytes::new(),
+            arrival_ms: -1,
+        }
+    }
 }
 
 impl Part for RemoteLogChange {
     const LEAST: usize = 54;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             topic_id: r.uuid()?,
             generation: r.i64()?,
             partition: r.i32()?,
@@ -75,8 +93,15 @@ impl Part for RemoteLogChange {
             attempt: r.i32()?,
             base_offset: r.i64()?,
             segment: r.bytes(true)?,
+            arrival_ms: -1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.arrival_ms = r.i64()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -89,7 +114,12 @@ impl Part for RemoteLogChange {
         w.i32(self.attempt);
         w.i64(self.base_offset);
         w.bytes(true, &self.segment)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.arrival_ms != -1 {
+            let tag = w.open_tag(&tags, 0);
+            w.i64(self.arrival_ms);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

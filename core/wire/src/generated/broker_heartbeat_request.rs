@@ -44,6 +44,16 @@ pub struct BrokerHeartbeatRequest {
     pub has_later_metadata: bool,
     /// Versions 0+, tag 9010. Highwater's own.
     pub has_no_later_metadata: bool,
+    /// Versions 0+, tag 9011, default -1. Highwater's own.
+    pub time_ms: i64,
+    /// Versions 0+, tag 9012. Highwater's own.
+    pub is_min_isr_unset: bool,
+    /// Versions 0+, tag 9013, default -1. Highwater's own.
+    pub free_bytes: i64,
+    /// Versions 0+, tag 9014, default -1. Highwater's own.
+    pub total_bytes: i64,
+    /// Versions 0+, tag 9015. Highwater's own.
+    pub growing_logs: Vec<GrowingLog>,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -66,6 +76,11 @@ impl Default for BrokerHeartbeatRequest {
             bookmark: 0,
             has_later_metadata: false,
             has_no_later_metadata: false,
+            time_ms: -1,
+            is_min_isr_unset: false,
+            free_bytes: -1,
+            total_bytes: -1,
+            growing_logs: Vec::new(),
         }
     }
 }
@@ -92,6 +107,11 @@ impl Part for BrokerHeartbeatRequest {
             bookmark: 0,
             has_later_metadata: false,
             has_no_later_metadata: false,
+            time_ms: -1,
+            is_min_isr_unset: false,
+            free_bytes: -1,
+            total_bytes: -1,
+            growing_logs: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -108,6 +128,11 @@ impl Part for BrokerHeartbeatRequest {
                 9008 => it.bookmark = r.i64()?,
                 9009 => it.has_later_metadata = r.bool()?,
                 9010 => it.has_no_later_metadata = r.bool()?,
+                9011 => it.time_ms = r.i64()?,
+                9012 => it.is_min_isr_unset = r.bool()?,
+                9013 => it.free_bytes = r.i64()?,
+                9014 => it.total_bytes = r.i64()?,
+                9015 => it.growing_logs = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -193,6 +218,31 @@ impl Part for BrokerHeartbeatRequest {
         if self.has_no_later_metadata {
             let tag = w.open_tag(&tags, 9010);
             w.bool(self.has_no_later_metadata);
+            w.close_tag(tag)?;
+        }
+        if self.time_ms != -1 {
+            let tag = w.open_tag(&tags, 9011);
+            w.i64(self.time_ms);
+            w.close_tag(tag)?;
+        }
+        if self.is_min_isr_unset {
+            let tag = w.open_tag(&tags, 9012);
+            w.bool(self.is_min_isr_unset);
+            w.close_tag(tag)?;
+        }
+        if self.free_bytes != -1 {
+            let tag = w.open_tag(&tags, 9013);
+            w.i64(self.free_bytes);
+            w.close_tag(tag)?;
+        }
+        if self.total_bytes != -1 {
+            let tag = w.open_tag(&tags, 9014);
+            w.i64(self.total_bytes);
+            w.close_tag(tag)?;
+        }
+        if !self.growing_logs.is_empty() {
+            let tag = w.open_tag(&tags, 9015);
+            w.array(true, v, &self.growing_logs)?;
             w.close_tag(tag)?;
         }
         Ok(())
@@ -396,6 +446,39 @@ impl Part for LastCopy {
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.uuid(self.topic_id);
         w.i32(self.partition);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `GrowingLog` of `BrokerHeartbeatRequest`, versions 0-2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct GrowingLog {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub bytes: i64,
+}
+
+impl Part for GrowingLog {
+    const LEAST: usize = 29;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            bytes: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i64(self.bytes);
         w.no_tags();
         Ok(())
     }

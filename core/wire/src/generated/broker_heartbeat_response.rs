@@ -27,6 +27,12 @@ pub struct BrokerHeartbeatResponse {
     pub foreign_nodes: Vec<i32>,
     /// Versions 0+, tag 9004. Highwater's own.
     pub later_metadata_nodes: Vec<i32>,
+    /// Versions 0+, tag 9005, default -1. Highwater's own.
+    pub reached_time_ms: i64,
+    /// Versions 0+, tag 9006, default -1. Highwater's own.
+    pub not_passed_time_ms: i64,
+    /// Versions 0+, tag 9007. Highwater's own.
+    pub wrong_clock_nodes: Vec<i32>,
 }
 
 impl Default for BrokerHeartbeatResponse {
@@ -41,6 +47,9 @@ impl Default for BrokerHeartbeatResponse {
             went_back_nodes: Vec::new(),
             foreign_nodes: Vec::new(),
             later_metadata_nodes: Vec::new(),
+            reached_time_ms: -1,
+            not_passed_time_ms: -1,
+            wrong_clock_nodes: Vec::new(),
         }
     }
 }
@@ -59,6 +68,9 @@ impl Part for BrokerHeartbeatResponse {
             went_back_nodes: Vec::new(),
             foreign_nodes: Vec::new(),
             later_metadata_nodes: Vec::new(),
+            reached_time_ms: -1,
+            not_passed_time_ms: -1,
+            wrong_clock_nodes: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -67,6 +79,9 @@ impl Part for BrokerHeartbeatResponse {
                 9002 => it.went_back_nodes = r.array(true, v)?,
                 9003 => it.foreign_nodes = r.array(true, v)?,
                 9004 => it.later_metadata_nodes = r.array(true, v)?,
+                9005 => it.reached_time_ms = r.i64()?,
+                9006 => it.not_passed_time_ms = r.i64()?,
+                9007 => it.wrong_clock_nodes = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -98,6 +113,21 @@ impl Part for BrokerHeartbeatResponse {
         if !self.later_metadata_nodes.is_empty() {
             let tag = w.open_tag(&tags, 9004);
             w.array(true, v, &self.later_metadata_nodes)?;
+            w.close_tag(tag)?;
+        }
+        if self.reached_time_ms != -1 {
+            let tag = w.open_tag(&tags, 9005);
+            w.i64(self.reached_time_ms);
+            w.close_tag(tag)?;
+        }
+        if self.not_passed_time_ms != -1 {
+            let tag = w.open_tag(&tags, 9006);
+            w.i64(self.not_passed_time_ms);
+            w.close_tag(tag)?;
+        }
+        if !self.wrong_clock_nodes.is_empty() {
+            let tag = w.open_tag(&tags, 9007);
+            w.array(true, v, &self.wrong_clock_nodes)?;
             w.close_tag(tag)?;
         }
         Ok(())

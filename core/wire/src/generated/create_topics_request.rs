@@ -71,6 +71,8 @@ pub struct CreatableTopic {
     pub assignments: Vec<CreatableReplicaAssignment>,
     /// Versions 0+.
     pub configs: Vec<CreatableTopicConfig>,
+    /// Versions 5+, tag 9003. Highwater's own.
+    pub wanted_replicas: i16,
     /// Versions 5+, tag 9001. Highwater's own.
     pub restore_source: Str,
     /// Versions 5+, tag 9002. Highwater's own.
@@ -88,6 +90,7 @@ impl Part for CreatableTopic {
             replication_factor: r.i16()?,
             assignments: r.array(flexible, v)?,
             configs: r.array(flexible, v)?,
+            wanted_replicas: 0,
             restore_source: Str::default(),
             restored_logs: Vec::new(),
         };
@@ -95,6 +98,7 @@ impl Part for CreatableTopic {
             let mut tags = r.tags()?;
             while let Some(tag) = r.tag(&mut tags)? {
                 match tag {
+                    9003 => it.wanted_replicas = r.i16()?,
                     9001 => it.restore_source = r.string(true)?,
                     9002 => it.restored_logs = r.array(true, v)?,
                     _ => r.skip_tag(),
@@ -111,6 +115,13 @@ impl Part for CreatableTopic {
         w.i16(self.replication_factor);
         w.array(flexible, v, &self.assignments)?;
         w.array(flexible, v, &self.configs)?;
+        if v < 5 {
+            lacking(
+                self.wanted_replicas == 0,
+                "CreatableTopic.wanted_replicas",
+                v,
+            )?;
+        }
         if v < 5 {
             lacking(
                 self.restore_source.is_empty(),
@@ -135,6 +146,11 @@ impl Part for CreatableTopic {
             if !self.restored_logs.is_empty() {
                 let tag = w.open_tag(&tags, 9002);
                 w.array(true, v, &self.restored_logs)?;
+                w.close_tag(tag)?;
+            }
+            if self.wanted_replicas != 0 {
+                let tag = w.open_tag(&tags, 9003);
+                w.i16(self.wanted_replicas);
                 w.close_tag(tag)?;
             }
         }

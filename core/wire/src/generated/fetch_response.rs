@@ -143,6 +143,10 @@ pub struct PartitionData {
     pub current_leader: LeaderIdAndEpoch,
     /// Versions 12+, tag 2.
     pub snapshot_id: SnapshotId,
+    /// Versions 12+, tag 9001, default -1. Highwater's own.
+    pub compacted_to: i64,
+    /// Versions 12+, tag 9002. Highwater's own.
+    pub arrivals: Vec<SegmentArrival>,
     /// Versions 4+, nullable, ignorable.
     pub aborted_transactions: Option<Vec<AbortedTransaction>>,
     /// Versions 11+, default -1.
@@ -162,6 +166,8 @@ impl Default for PartitionData {
             diverging_epoch: EpochEndOffset::default(),
             current_leader: LeaderIdAndEpoch::default(),
             snapshot_id: SnapshotId::default(),
+            compacted_to: -1,
+            arrivals: Vec::new(),
             aborted_transactions: Some(Vec::new()),
             preferred_read_replica: -1,
             records: None,
@@ -183,6 +189,8 @@ impl Part for PartitionData {
             diverging_epoch: EpochEndOffset::default(),
             current_leader: LeaderIdAndEpoch::default(),
             snapshot_id: SnapshotId::default(),
+            compacted_to: -1,
+            arrivals: Vec::new(),
             aborted_transactions: r.opt_array(flexible, v)?,
             preferred_read_replica: if v >= 11 { r.i32()? } else { -1 },
             records: r.opt_records(flexible)?,
@@ -194,6 +202,8 @@ impl Part for PartitionData {
                     0 => it.diverging_epoch = EpochEndOffset::read(r, v)?,
                     1 => it.current_leader = LeaderIdAndEpoch::read(r, v)?,
                     2 => it.snapshot_id = SnapshotId::read(r, v)?,
+                    9001 => it.compacted_to = r.i64()?,
+                    9002 => it.arrivals = r.array(true, v)?,
                     _ => r.skip_tag(),
                 }
             }
@@ -231,6 +241,12 @@ impl Part for PartitionData {
                 v,
             )?;
         }
+        if v < 12 {
+            lacking(self.compacted_to == -1, "PartitionData.compacted_to", v)?;
+        }
+        if v < 12 {
+            lacking(self.arrivals.is_empty(), "PartitionData.arrivals", v)?;
+        }
         w.opt_array(flexible, v, self.aborted_transactions.as_deref())?;
         if v >= 11 {
             w.i32(self.preferred_read_replica);
@@ -257,6 +273,16 @@ impl Part for PartitionData {
             if self.snapshot_id != SnapshotId::default() {
                 let tag = w.open_tag(&tags, 2);
                 self.snapshot_id.write(w, v)?;
+                w.close_tag(tag)?;
+            }
+            if self.compacted_to != -1 {
+                let tag = w.open_tag(&tags, 9001);
+                w.i64(self.compacted_to);
+                w.close_tag(tag)?;
+            }
+            if !self.arrivals.is_empty() {
+                let tag = w.open_tag(&tags, 9002);
+                w.array(true, v, &self.arrivals)?;
                 w.close_tag(tag)?;
             }
         }
@@ -373,6 +399,35 @@ impl Part for SnapshotId {
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i64(self.end_offset);
         w.i32(self.epoch);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `SegmentArrival` of `FetchResponse`, versions 12-18.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct SegmentArrival {
+    /// Versions 0+.
+    pub end_offset: i64,
+    /// Versions 0+.
+    pub time_ms: i64,
+}
+
+impl Part for SegmentArrival {
+    const LEAST: usize = 17;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            end_offset: r.i64()?,
+            time_ms: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i64(self.end_offset);
+        w.i64(self.time_ms);
         w.no_tags();
         Ok(())
     }

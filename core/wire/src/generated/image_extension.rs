@@ -41,6 +41,12 @@ pub struct ImageExtension {
     pub later_metadata_nodes: Vec<i32>,
     /// Versions 0+, tag 10.
     pub former_configs_crc: i32,
+    /// Versions 0+, tag 11.
+    pub wanted_replicas: Vec<ExtensionWantedReplicas>,
+    /// Versions 0+, tag 12.
+    pub brokers_without_min_isr: Vec<i32>,
+    /// Versions 0+, tag 13.
+    pub never_in_sync: Vec<ExtensionNeverInSync>,
 }
 
 impl Part for ImageExtension {
@@ -64,6 +70,9 @@ impl Part for ImageExtension {
             former_commands: Vec::new(),
             later_metadata_nodes: Vec::new(),
             former_configs_crc: 0,
+            wanted_replicas: Vec::new(),
+            brokers_without_min_isr: Vec::new(),
+            never_in_sync: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -78,6 +87,9 @@ impl Part for ImageExtension {
                 7 => it.former_commands = r.array(true, v)?,
                 9 => it.later_metadata_nodes = r.array(true, v)?,
                 10 => it.former_configs_crc = r.i32()?,
+                11 => it.wanted_replicas = r.array(true, v)?,
+                12 => it.brokers_without_min_isr = r.array(true, v)?,
+                13 => it.never_in_sync = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -140,6 +152,21 @@ impl Part for ImageExtension {
         if self.former_configs_crc != 0 {
             let tag = w.open_tag(&tags, 10);
             w.i32(self.former_configs_crc);
+            w.close_tag(tag)?;
+        }
+        if !self.wanted_replicas.is_empty() {
+            let tag = w.open_tag(&tags, 11);
+            w.array(true, v, &self.wanted_replicas)?;
+            w.close_tag(tag)?;
+        }
+        if !self.brokers_without_min_isr.is_empty() {
+            let tag = w.open_tag(&tags, 12);
+            w.array(true, v, &self.brokers_without_min_isr)?;
+            w.close_tag(tag)?;
+        }
+        if !self.never_in_sync.is_empty() {
+            let tag = w.open_tag(&tags, 13);
+            w.array(true, v, &self.never_in_sync)?;
             w.close_tag(tag)?;
         }
         Ok(())
@@ -456,6 +483,64 @@ impl Part for ExtensionFormerCommand {
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i64(self.boot);
         w.i64(self.sequence);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionWantedReplicas` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ExtensionWantedReplicas {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub replicas: i16,
+}
+
+impl Part for ExtensionWantedReplicas {
+    const LEAST: usize = 19;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            replicas: r.i16()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i16(self.replicas);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionNeverInSync` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ExtensionNeverInSync {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+}
+
+impl Part for ExtensionNeverInSync {
+    const LEAST: usize = 21;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
         w.no_tags();
         Ok(())
     }

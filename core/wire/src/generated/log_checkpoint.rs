@@ -33,6 +33,14 @@ pub struct LogCheckpoint {
     pub indexed: Vec<CheckpointIndexed>,
     /// Versions 0+, tag 6.
     pub outcomes: Vec<CheckpointOutcome>,
+    /// Versions 0+, tag 7.
+    pub copied_end: i64,
+    /// Versions 0+, tag 8.
+    pub copied_compacted_to: i64,
+    /// Versions 0+, tag 9.
+    pub undecoded: bool,
+    /// Versions 0+, tag 10.
+    pub safe_offset: i64,
 }
 
 impl Part for LogCheckpoint {
@@ -52,6 +60,10 @@ impl Part for LogCheckpoint {
             aborted: Vec::new(),
             indexed: Vec::new(),
             outcomes: Vec::new(),
+            copied_end: 0,
+            copied_compacted_to: 0,
+            undecoded: false,
+            safe_offset: 0,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -63,6 +75,10 @@ impl Part for LogCheckpoint {
                 4 => it.aborted = r.array(true, v)?,
                 5 => it.indexed = r.array(true, v)?,
                 6 => it.outcomes = r.array(true, v)?,
+                7 => it.copied_end = r.i64()?,
+                8 => it.copied_compacted_to = r.i64()?,
+                9 => it.undecoded = r.bool()?,
+                10 => it.safe_offset = r.i64()?,
                 _ => r.skip_tag(),
             }
         }
@@ -109,6 +125,26 @@ impl Part for LogCheckpoint {
         if !self.outcomes.is_empty() {
             let tag = w.open_tag(&tags, 6);
             w.array(true, v, &self.outcomes)?;
+            w.close_tag(tag)?;
+        }
+        if self.copied_end != 0 {
+            let tag = w.open_tag(&tags, 7);
+            w.i64(self.copied_end);
+            w.close_tag(tag)?;
+        }
+        if self.copied_compacted_to != 0 {
+            let tag = w.open_tag(&tags, 8);
+            w.i64(self.copied_compacted_to);
+            w.close_tag(tag)?;
+        }
+        if self.undecoded {
+            let tag = w.open_tag(&tags, 9);
+            w.bool(self.undecoded);
+            w.close_tag(tag)?;
+        }
+        if self.safe_offset != 0 {
+            let tag = w.open_tag(&tags, 10);
+            w.i64(self.safe_offset);
             w.close_tag(tag)?;
         }
         Ok(())
@@ -276,6 +312,8 @@ pub struct CheckpointSegment {
     pub revision: i32,
     /// Versions 0+, tag 1, default -1.
     pub only_holes_from: i64,
+    /// Versions 0+, tag 2, default -1.
+    pub arrival_ms: i64,
     /// Versions 0+.
     pub index: Vec<CheckpointIndexEntry>,
 }
@@ -289,6 +327,7 @@ impl Default for CheckpointSegment {
             max_timestamp: 0,
             revision: 0,
             only_holes_from: -1,
+            arrival_ms: -1,
             index: Vec::new(),
         }
     }
@@ -305,6 +344,7 @@ impl Part for CheckpointSegment {
             max_timestamp: r.i64()?,
             revision: 0,
             only_holes_from: -1,
+            arrival_ms: -1,
             index: r.array(true, v)?,
         };
         let mut tags = r.tags()?;
@@ -312,6 +352,7 @@ impl Part for CheckpointSegment {
             match tag {
                 0 => it.revision = r.i32()?,
                 1 => it.only_holes_from = r.i64()?,
+                2 => it.arrival_ms = r.i64()?,
                 _ => r.skip_tag(),
             }
         }
@@ -333,6 +374,11 @@ impl Part for CheckpointSegment {
         if self.only_holes_from != -1 {
             let tag = w.open_tag(&tags, 1);
             w.i64(self.only_holes_from);
+            w.close_tag(tag)?;
+        }
+        if self.arrival_ms != -1 {
+            let tag = w.open_tag(&tags, 2);
+            w.i64(self.arrival_ms);
             w.close_tag(tag)?;
         }
         Ok(())

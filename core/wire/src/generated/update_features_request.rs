@@ -5,7 +5,7 @@
 use alloc::vec::Vec;
 
 use crate::message::lacking;
-use crate::{Message, Part, Reader, Request, Str, WireError, Writer};
+use crate::{Message, Part, Reader, Request, Str, Uuid, WireError, Writer};
 
 /// `UpdateFeaturesRequest`, api key 57, versions 0-2, flexible 0+.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -16,6 +16,8 @@ pub struct UpdateFeaturesRequest {
     pub feature_updates: Vec<FeatureUpdateKey>,
     /// Versions 1+.
     pub validate_only: bool,
+    /// Versions 0+, tag 9001. Highwater's own.
+    pub growing_topics: Vec<GrowingTopic>,
 }
 
 impl Default for UpdateFeaturesRequest {
@@ -24,6 +26,7 @@ impl Default for UpdateFeaturesRequest {
             timeout_ms: 60000,
             feature_updates: Vec::new(),
             validate_only: false,
+            growing_topics: Vec::new(),
         }
     }
 }
@@ -32,12 +35,19 @@ impl Part for UpdateFeaturesRequest {
     const LEAST: usize = 6;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             timeout_ms: r.i32()?,
             feature_updates: r.array(true, v)?,
             validate_only: if v >= 1 { r.bool()? } else { false },
+            growing_topics: Vec::new(),
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 => it.growing_topics = r.array(true, v)?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -53,7 +63,12 @@ impl Part for UpdateFeaturesRequest {
                 v,
             )?;
         }
-        w.no_tags();
+        let tags = w.open_tags();
+        if !self.growing_topics.is_empty() {
+            let tag = w.open_tag(&tags, 9001);
+            w.array(true, v, &self.growing_topics)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
@@ -109,6 +124,35 @@ impl Part for FeatureUpdateKey {
         } else {
             lacking(self.upgrade_type == 1, "FeatureUpdateKey.upgrade_type", v)?;
         }
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `GrowingTopic` of `UpdateFeaturesRequest`, versions 0-2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct GrowingTopic {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub replicas: i16,
+}
+
+impl Part for GrowingTopic {
+    const LEAST: usize = 19;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            replicas: r.i16()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i16(self.replicas);
         w.no_tags();
         Ok(())
     }

@@ -12,7 +12,8 @@ use crate::config::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 31] = [
+const OURS: [(&str, ValueType, &str); 33] = [
+    ("acks.one.waits.for.isr", ValueType::Boolean, "true"),
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -37,6 +38,7 @@ const OURS: [(&str, ValueType, &str); 31] = [
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
     ("log.journal.bytes", ValueType::Int, "1073741824"),
     ("log.lazy.open.threshold", ValueType::Int, "1000"),
+    ("log.retention.counts.arrival", ValueType::Boolean, "true"),
     ("log.scrub.bytes.per.second", ValueType::Int, "4194304"),
     ("log.scrub.interval.ms", ValueType::Int, "3600000"),
     (
@@ -147,6 +149,10 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
             config.broker_heartbeat_interval_ms.to_string(),
         ),
         ("broker.id", config.broker.to_string()),
+        (
+            "default.replication.factor",
+            config.replication_factor.to_string(),
+        ),
         (
             "broker.session.timeout.ms",
             config.broker_session_timeout_ms.to_string(),

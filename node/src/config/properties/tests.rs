@@ -128,13 +128,13 @@ fn protection_that_is_not_there_is_no_start() {
 fn the_table_has_each_key_once() {
     let table = keys::table();
     // Kafka's 379, two of its authorizer, and ours.
-    assert_eq!(table.len(), 412);
+    assert_eq!(table.len(), 414);
     let mut names: Vec<&str> = table.iter().map(|key| key.name).collect();
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 213);
+    assert_eq!(table.iter().filter(understood).count(), 215);
 }
 
 #[test]
@@ -529,6 +529,8 @@ fn every_reported_default_is_the_value_in_force() {
         .filter(|setting| is_supported(&setting.name))
         // Its default is the upper bound of an adaptive interval, and setting it fixes the interval.
         .filter(|setting| &*setting.name != "group.consumer.heartbeat.interval.ms")
+        // Its default says when a group may be evicted, and setting it expires every group then.
+        .filter(|setting| &*setting.name != "offsets.retention.minutes")
     {
         if let Some(default) = setting.default.as_ref().filter(|_| setting.value.is_none()) {
             assert_eq!(

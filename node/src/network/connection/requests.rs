@@ -9,7 +9,7 @@ use futures_channel::mpsc::UnboundedSender;
 use highwater_core::api::{Body, Client, Origin, api_versions};
 use highwater_core::security::{CLUSTER_NAME, Forwarder, Identity, Operation, Resource};
 use highwater_core::wire::generated::{
-    ForwardedRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
+    ForwardedRequest, ListOffsetsRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
 };
 use highwater_core::wire::{Message, Reader, Request as _, Str, WireError, frame};
 use highwater_core::{BrokerId, ConnId, Notice, ReqId, api, mutant};
@@ -28,6 +28,9 @@ use crate::transport::framing::{Frames, invalid};
 
 /// Requests of one connection that may be in work at a time.
 pub(super) const PIPELINED: usize = 256;
+
+/// A longer ListOffsets request waits for the earlier requests of its connection, because each of its rows may queue a read.
+const PIPELINED_LIST_OFFSETS_BYTES: u32 = 512;
 
 /// How long a client that says no more, or something senseless, is still answered what it asked before. Mostly it is gone.
 pub(super) const LINGER: Duration = Duration::from_secs(2);
@@ -173,7 +176,9 @@ impl Requests<'_> {
             // As in Kafka, a request finds done what came before it. Only those of one kind are in work together, and keep their order.
             let is_other = std::mem::replace(&mut self.last, key) != key;
             mutant!(RequestOvertakes => is_other = false);
-            if is_other || takes_room {
+            let has_many_lookups =
+                key == Some(ListOffsetsRequest::API_KEY) && len > PIPELINED_LIST_OFFSETS_BYTES;
+            if is_other || takes_room || has_many_lookups {
                 self.idle.all_answered().await;
             }
             if key == Some(ProduceRequest::API_KEY) {

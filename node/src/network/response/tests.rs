@@ -34,6 +34,8 @@ async fn sends(sizes: &[usize], budget: &ResponseBudget) -> usize {
             max_bytes: u32::MAX,
             at_least_one: true,
             skips_holes: false,
+            continues: false,
+            is_throttled: false,
             unlisted: Default::default(),
         });
     }

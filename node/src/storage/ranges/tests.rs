@@ -45,6 +45,8 @@ fn plan(log: u32, from: i64, bound: u64) -> ReadPlan {
         max_bytes: u32::MAX,
         at_least_one: true,
         skips_holes: false,
+        continues: false,
+        is_throttled: false,
         unlisted: Unlisted::default(),
     }
 }
@@ -201,9 +203,8 @@ fn no_file_is_read_once_the_response_is_full() {
     });
 }
 
-/// The test corrupts bytes that were verified, which only another verification can notice.
 #[test]
-fn bytes_are_verified_once_unless_the_check_insists() {
+fn a_batch_that_has_passed_before_is_verified_again() {
     use highwater_core::log::{Log, Roll, Segments};
     with_three_batches(async |file, size| {
         let mut log = Log::new(
@@ -220,7 +221,7 @@ fn bytes_are_verified_once_unless_the_check_insists() {
                 Roll::at(u32::MAX),
             );
         }
-        let intact_batches = async |limit, is_once_enough| {
+        let intact_batches = async |limit| {
             let plans = [ReadPlan {
                 limit,
                 ..plan(1, 0, size)
@@ -229,10 +230,7 @@ fn bytes_are_verified_once_unless_the_check_insists() {
             let checks = [(
                 0,
                 Lookup {
-                    check: Some(Check {
-                        scrub,
-                        is_once_enough,
-                    }),
+                    check: Some(scrub),
                     ..Lookup::default()
                 },
             )]
@@ -242,13 +240,37 @@ fn bytes_are_verified_once_unless_the_check_insists() {
                 .await;
             found.expect("it is read").remove(0).expect("a batch").len() / (size / 3)
         };
-        assert_eq!(intact_batches(2, true).await, 2);
+        assert_eq!(intact_batches(2).await, 2);
         file.file()
             .write_at(size / 2, &[IoSlice::new(b"?")])
             .await
             .expect("room");
-        assert_eq!(intact_batches(2, true).await, 2);
-        assert_eq!(intact_batches(2, false).await, 1);
-        assert_eq!(intact_batches(3, true).await, 1);
+        assert_eq!(intact_batches(2).await, 1);
+        assert_eq!(intact_batches(3).await, 1);
+    });
+}
+
+#[test]
+fn a_plan_continues_only_one_that_has_reached_its_end_and_shares_its_limit() {
+    with_three_batches(async |file, size| {
+        let batch = size / 3;
+        for (batches, expected) in [
+            (2, [Some(2), None, None]),
+            (4, [Some(3), Some(1), None]),
+            (9, [Some(3), Some(3), Some(3)]),
+        ] {
+            let plans = [false, true, true].map(|continues| ReadPlan {
+                max_bytes: (batches * batch) as u32,
+                at_least_one: !continues,
+                continues,
+                ..plan(1, 0, size)
+            });
+            let found = Ranges::default().ranges(&plans, |_| &file, u32::MAX).await;
+            let found = found.expect("it is read").into_iter();
+            assert_eq!(
+                Vec::from_iter(found.map(|it| Some(it?.len() / batch))),
+                expected
+            );
+        }
     });
 }

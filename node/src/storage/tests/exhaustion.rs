@@ -407,6 +407,8 @@ fn want_of_descriptors_is_no_damage_and_a_read_comes_again() {
             told,
             Some(Completion::Log(ID, LogEvent::Failed(Fault::Io)))
         ));
+        let end = owner.inbox.recv().await;
+        assert!(matches!(end, Some(Completion::Read(ReadId(1), bytes)) if bytes.is_empty()));
         heal();
         lose_file(data).await;
         assert!(is_rotten(&mut owner).await);

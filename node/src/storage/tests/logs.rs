@@ -231,6 +231,7 @@ fn a_log_that_is_cut_comes_back_as_its_owner_knows_it() {
                 owner.step().await;
             }
             owner.write().await;
+            owner.end_background_work().await;
         }
         let owner = Owner::open(&data, Arc::clone(&known)).await;
         owner.check().await;

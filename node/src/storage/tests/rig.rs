@@ -411,6 +411,16 @@ impl Owner {
         }
     }
 
+    /// Waits for the tasks that rename and delete files. Unlike those of a killed process, they would run on while the log is opened again.
+    pub(super) async fn end_background_work(&mut self) {
+        while self.compacting || !self.logs.is_idle() {
+            match self.inbox.try_recv() {
+                Ok(event) => self.take(event).await,
+                Err(_) => crate::io::clock::sleep(std::time::Duration::from_millis(1)).await,
+            }
+        }
+    }
+
     /// Has a checkpoint written.
     pub(super) async fn checkpoint(&mut self) {
         let op = SegmentOp::Checkpoint(recovery::checkpoint(&self.log));

@@ -327,6 +327,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::VoteRequest>();
     visit.visit::<generated::VoteResponse>();
     visit.visit::<generated::VotersRecord>();
+    visit.visit::<generated::WantedReplicasRecord>();
     visit.visit::<generated::WriteShareGroupStateRequest>();
     visit.visit::<generated::WriteShareGroupStateResponse>();
     visit.visit::<generated::WriteTxnMarkersRequest>();

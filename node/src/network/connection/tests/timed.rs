@@ -4,9 +4,12 @@ use bytes::{Bytes, BytesMut};
 use highwater_core::api::FetchReply;
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::records::build::{NewRecord, Producer, batch, hole};
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use highwater_core::wire::generated::{
-    FetchRequest, FetchResponse, MetadataRequest, ProduceRequest, RequestHeader,
+    FetchRequest, FetchResponse, ListOffsetsRequest, MetadataRequest, ProduceRequest, RequestHeader,
 };
 use highwater_core::wire::{Message, Reader, Records, Request, Writer, frame};
 use highwater_core::{ErrorCode, LogEvent, LogId, SegmentId};
@@ -189,6 +192,26 @@ fn a_connection_reads_large_produces_only_as_fast_as_they_are_written() {
                 }
                 assert_eq!(held.len(), unwritten, "{record_bytes} bytes");
             }
+        }
+    });
+}
+
+#[test]
+fn only_small_list_offsets_requests_are_pipelined() {
+    process::run(async {
+        for (rows, in_progress) in [(1, 4), (100, 1)] {
+            let mut door = Door::open(Origin::Client, |_| {}).await;
+            let topic = ListOffsetsTopic {
+                partitions: vec![ListOffsetsPartition::default(); rows],
+                ..ListOffsetsTopic::default()
+            };
+            let request = ListOffsetsRequest {
+                topics: vec![topic],
+                ..ListOffsetsRequest::default()
+            };
+            let mut guest = door.enter().await;
+            guest.sends(&framed(&request, 5).repeat(4)).await;
+            assert_eq!(door.heard().await, in_progress, "{rows} rows");
         }
     });
 }
@@ -387,6 +410,8 @@ async fn fetched(door: &mut Door, guest: &Guest, logs: &[Bytes], most: usize) ->
             max_bytes: u32::MAX,
             at_least_one: true,
             skips_holes: true,
+            continues: false,
+            is_throttled: false,
             unlisted: Unlisted::default(),
         });
     }
