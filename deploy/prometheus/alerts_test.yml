@@ -628,6 +628,34 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="wrong_clock"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterWrongClock, eval_time: 9m}
+      - alertname: HighwaterWrongClock
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "wrong_clock", severity: "warning"}
+            exp_annotations:
+              summary: "a reports a node whose clock is wrong."
+              runbook: docs/troubleshooting.md#wrong-clocks
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_findings{job="highwater",instance="a",kind="delayed_retention"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterDelayedRetention, eval_time: 9m}
+      - alertname: HighwaterDelayedRetention
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "delayed_retention", severity: "warning"}
+            exp_annotations:
+              summary: "a delays retention, because no other clock confirms its own."
+              runbook: docs/troubleshooting.md#delayed-retention
+
+  - interval: 1m
+    input_series:
       - series: 'highwater_findings{job="highwater",instance="a",kind="quarantined"}'
         values: 0x9 1x50
     alert_rule_test:

@@ -222,6 +222,24 @@ groups:
           summary: "A node of another cluster tries to join {{ $labels.instance }}."
           runbook: docs/troubleshooting.md#nodes-of-another-cluster
 
+      - alert: HighwaterWrongClock
+        expr: highwater_findings{kind="wrong_clock"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} reports a node whose clock is wrong."
+          runbook: docs/troubleshooting.md#wrong-clocks
+
+      - alert: HighwaterDelayedRetention
+        expr: highwater_findings{kind="delayed_retention"} > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} delays retention, because no other clock confirms its own."
+          runbook: docs/troubleshooting.md#delayed-retention
+
       - alert: HighwaterQuarantinedCopies
         expr: highwater_findings{kind="quarantined"} > 0
         for: 30m
