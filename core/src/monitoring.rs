@@ -161,6 +161,8 @@ pub struct OffsetSeen {
     /// The replica that this broker has of the partition, and where it is committed up to. Of what another broker leads, that is known
     /// as soon as it was told, which may be a moment later. `None` if there is no replica here, or if it cannot tell yet.
     pub replica: Option<(LogId, Offset)>,
+    /// Where that replica's log starts.
+    pub log_start: Option<Offset>,
     /// The broker that leads the partition and can be asked, and the topic's id, if there is no replica here.
     pub elsewhere: Option<(BrokerId, Uuid)>,
 }
@@ -283,6 +285,10 @@ pub(crate) fn offset_seen(
         number,
         committed,
         replica: log.and_then(|log| readable(replicas.get(log)?)),
+        log_start: log
+            .and_then(|log| replicas.get(log))
+            .filter(|it| it.log().is_some())
+            .map(Partition::start),
         elsewhere: placed.and_then(|placed| Some((placed.leader?, topic_id))),
     }
 }

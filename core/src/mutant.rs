@@ -280,6 +280,8 @@ mutants! {
     JoinNeedsPause = 2201,
     /// A leader holds its high watermark back for a follower that cannot keep up.
     HoldWithoutTrial = 2202,
+    /// A share group with `latest` starts where the log ends at its first fetch.
+    LatestAtFirstFetch = 2203,
     /// Heartbeats of members do not prolong their sessions.
     HeartbeatIsNoSign = 114,
     /// A member is told what is its own in a generation that is not its own.

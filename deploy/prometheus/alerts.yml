@@ -360,6 +360,22 @@ groups:
           summary: "Group {{ $labels.group }} is more than 5 minutes behind on {{ $labels.topic }}."
           runbook: docs/monitoring.md#consumer-lag
 
+      - alert: HighwaterGroupBeforeLogStart
+        expr: sum by (job, group, topic) (highwater_group_deleted_records) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Records of {{ $labels.topic }} were deleted before group {{ $labels.group }} had read them."
+          runbook: docs/troubleshooting.md#groups-before-the-log-start
+
+      - alert: HighwaterSkippedRecords
+        expr: highwater_findings{kind="skipped_records"} > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} reports a group that has skipped deleted records."
+          runbook: docs/troubleshooting.md#skipped-records
+
       # For hourly backups. The series come from `backup create --metrics-file`, or from kube-state-metrics.
       # Narrow the two selectors if other CronJobs have such names.
       - alert: HighwaterBackupTooOld

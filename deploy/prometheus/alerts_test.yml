@@ -628,6 +628,30 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'highwater_group_deleted_records{job="highwater",instance="a",topic="orders",partition="0",group="billing"}'
+        values: _x10 40x50
+      - series: 'highwater_findings{job="highwater",instance="a",kind="skipped_records"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterGroupBeforeLogStart, eval_time: 9m}
+      - {alertname: HighwaterSkippedRecords, eval_time: 9m}
+      - alertname: HighwaterGroupBeforeLogStart
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: "highwater", group: "billing", topic: "orders", severity: "warning"}
+            exp_annotations:
+              summary: "Records of orders were deleted before group billing had read them."
+              runbook: docs/troubleshooting.md#groups-before-the-log-start
+      - alertname: HighwaterSkippedRecords
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", kind: "skipped_records", severity: "warning"}
+            exp_annotations:
+              summary: "a reports a group that has skipped deleted records."
+              runbook: docs/troubleshooting.md#skipped-records
+
+  - interval: 1m
+    input_series:
       - series: 'highwater_findings{job="highwater",instance="a",kind="wrong_clock"}'
         values: 0x9 1x50
     alert_rule_test:

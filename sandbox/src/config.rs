@@ -36,6 +36,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("group.initial.rebalance.delay.ms", "0"),
     // The application may be deployed on Kafka.
     ("acks.one.waits.for.isr", "false"),
+    ("group.share.keep.dead.letters", "false"),
+    ("group.share.start.at.subscription", "false"),
     ("offsets.retention.minutes", "10080"),
     ("offsets.topic.num.partitions", "3"),
     ("transaction.state.log.num.partitions", "3"),

@@ -129,6 +129,7 @@ pub(crate) async fn check_passes(
         Kind::WrongClock => world.max_skew_ms() > 0,
         // The check is right about these groups.
         Kind::GroupBeyondEnd => commits_counters(&found.subject),
+        Kind::GroupBeforeStart => may_have_deleted(world, found),
         kind => Problem::of(kind).is_warning(),
     };
     let is_true_loss = |found: &Found| {
@@ -182,6 +183,16 @@ pub(crate) async fn check_passes(
     if let Err(what) = passed.await {
         world.violate("healthy", what);
     }
+}
+
+/// Returns true if the seed may have deleted the offsets that a finding about a `GROUP:TOPIC-PARTITION` names.
+fn may_have_deleted(world: &World, found: &Found) -> bool {
+    let (_, partition) = found.subject.rsplit_once(':').unwrap_or_default();
+    let (name, number) = partition.rsplit_once('-').unwrap_or_default();
+    let topic = world.topics.iter().find(|topic| *topic.name == *name);
+    let max_start =
+        (topic.zip(number.parse().ok())).map(|(it, number)| it.contents().max_start(number));
+    max_start >= found.offsets.as_ref().map(|offsets| offsets.end)
 }
 
 /// Takes `GROUP:TOPIC-PARTITION`. The group admin, and the workloads that name a group after its topic, commit numbers of their own.

@@ -83,7 +83,7 @@ pub(crate) struct Plan {
     pub(crate) replication_factor: i16,
     pub(crate) offsets_replication_factor: i16,
     pub(crate) min_insync_replicas: i32,
-    /// The brokers set the keys that give Kafka's behaviour for replication, retention and `acks=1`.
+    /// The brokers set the keys that give Kafka's behaviour for replication, retention, share groups and `acks=1`.
     pub(crate) has_kafka_settings: bool,
     /// `broker.session.timeout.ms`.
     pub(crate) session_ms: u32,

@@ -120,7 +120,7 @@ pub(crate) async fn run(
     };
     let topic = topic.filter(|topic| !topic.is_empty()).ok_or_else(|| {
         Failure::Said(format!(
-            "group {group} has no {DEAD_LETTER_TOPIC}; check the name, or use --dead-letter-topic"
+            "group {group} has no {DEAD_LETTER_TOPIC}, and has had no dead letter; check the name, or use --dead-letter-topic"
         ))
     })?;
     // Any producer to the dead-letter topic can forge the headers, so the destination must also be a topic of the group.

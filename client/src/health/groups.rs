@@ -1,9 +1,10 @@
 //! Finds the groups whose committed offset is beyond the end of a log, or of its leader epoch. They would skip the next records.
+//! It also finds those in use whose offset is before the start, because unread records were deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::Offset;
-use highwater_core::finding::{Cause, Finding, Kind};
+use highwater_core::finding::{Cause, Finding, Kind, deleted_unread};
 use highwater_core::records::Header;
 use highwater_core::wire::generated::offset_fetch_response::OffsetFetchResponseGroup;
 
@@ -99,9 +100,15 @@ pub(super) async fn find(
 ) -> (Vec<Finding>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
-    let (mut has_all_brokers, mut with_epochs) = (true, Vec::new());
+    let (mut has_all_brokers, mut with_epochs, mut found) = (true, Vec::new(), Vec::new());
+    // The log starts are read before them, because Kafka Streams deletes records as soon as it has committed them.
+    let starts = offsets(client, brokers, topics, When::Start).await;
     for &broker in brokers {
-        match committed_on(client, broker, &mut unchecked, &mut with_epochs).await {
+        let on_group = |group: &OffsetFetchResponseGroup| {
+            EpochCommit::add_all(group, &mut with_epochs);
+            found.extend(before_log_start(group, &starts));
+        };
+        match committed_on(client, broker, &mut unchecked, on_group).await {
             Ok(offsets) => committed.extend(offsets),
             Err(error) => {
                 has_all_brokers = false;
@@ -134,7 +141,6 @@ pub(super) async fn find(
             .iter()
             .map(|it| (topics::name(it), it.partitions.len() as i32)),
     );
-    let mut found = Vec::new();
     for (group, topics) in &committed {
         // A deleted topic has no end.
         for (topic, offsets) in topics.iter().filter(|(topic, _)| ends.contains_key(*topic)) {
@@ -178,6 +184,24 @@ pub(super) async fn find(
         ));
     }
     (found, has_all_brokers && unchecked.is_empty())
+}
+
+fn before_log_start(group: &OffsetFetchResponseGroup, starts: &Committed) -> Vec<Finding> {
+    let rows = (group.topics.iter()).flat_map(|topic| {
+        topic
+            .partitions
+            .iter()
+            .map(|row| (topic.name.as_str(), row))
+    });
+    let in_use = rows.filter(|(_, row)| row.error_code == 0 && !row.is_unused);
+    let findings = in_use.filter_map(|(topic, row)| {
+        let (partition, offset) = (row.partition_index, row.committed_offset);
+        let start = *starts.get(topic)?.get(&partition)?;
+        let subject = || format!("{}:{topic}-{partition}", group.group_id);
+        (deleted_unread(offset, start) > 0)
+            .then(|| Finding::new(Kind::GroupBeforeStart, subject()).at(offset..start))
+    });
+    findings.collect()
 }
 
 /// Returns for each commit how its epoch differs from the log's, if it does. The outer `None` is a failure.
@@ -239,7 +263,7 @@ async fn committed_on(
     client: &mut Client,
     broker: i32,
     unchecked: &mut BTreeSet<String>,
-    with_epochs: &mut Vec<EpochCommit>,
+    on_group: impl FnMut(&OffsetFetchResponseGroup),
 ) -> Result<BTreeMap<String, Committed>, Error> {
     let listed = groups::on_broker(client, broker).await?;
     let names = |is_share: bool| {
@@ -248,9 +272,7 @@ async fn committed_on(
         Vec::from_iter(chosen.map(|group| group.group_id.as_str()))
     };
     let mut committed = client
-        .committed_with_rows(broker, &names(false), |group| {
-            EpochCommit::add_all(group, with_epochs)
-        })
+        .committed_with_rows(broker, &names(false), on_group)
         .await?;
     for (group, offsets) in groups::share_offsets(client, broker, &names(true)).await? {
         if offsets.values().flatten().any(|one| one.error_code != 0) {

@@ -3,7 +3,7 @@
 use highwater_core::finding::Kind;
 
 /// The worst first: what loses more records the longer it lasts, what is lost, what is unavailable, and what is at risk.
-const FAILURES: [(&str, &[Kind]); 25] = [
+const FAILURES: [(&str, &[Kind]); 26] = [
     ("nodes that went back in time", &[Kind::WentBack]),
     ("a later history in the object store", &[Kind::LaterHistory]),
     ("suspended retention and compaction", &[Kind::LaterMetadata]),
@@ -27,6 +27,7 @@ const FAILURES: [(&str, &[Kind]); 25] = [
     ("suspended replicas", &[Kind::SuspendedReplica]),
     ("corrupt replicas", &[Kind::CorruptReplica]),
     ("nodes of another cluster", &[Kind::ForeignNode]),
+    ("groups before the log start", &[Kind::GroupBeforeStart]),
     ("wrong clocks", &[Kind::WrongClock]),
     ("dead brokers", &[Kind::DeadBroker]),
     ("unreachable brokers", &[Kind::UnreachableBroker]),
@@ -39,8 +40,9 @@ const FAILURES: [(&str, &[Kind]); 25] = [
 ];
 
 /// These do not fail the check, because an ordinary day has them: every rolling change of a default makes the defaults differ.
-const WARNINGS: [(&str, &[Kind]); 5] = [
+const WARNINGS: [(&str, &[Kind]); 6] = [
     ("other histories in the object store", &[Kind::OtherHistory]),
+    ("skipped records", &[Kind::SkippedRecords]),
     ("delayed retention", &[Kind::DelayedRetention]),
     ("differing defaults", &[Kind::DifferingDefault]),
     ("quarantined copies", &[Kind::Quarantined]),

@@ -11,7 +11,10 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
     // Users choose the names of groups and transactional IDs, but only the last field of a subject has no colon for certain.
     let (before_colon, after_colon) = subject.rsplit_once(':').unwrap_or((subject, subject));
     let (topic, partition) = match found.kind {
-        Kind::GroupBeyondEnd | Kind::StaleGroupEpoch => after_colon,
+        Kind::GroupBeyondEnd
+        | Kind::GroupBeforeStart
+        | Kind::SkippedRecords
+        | Kind::StaleGroupEpoch => after_colon,
         _ => before_colon,
     }
     .rsplit_once('-')
@@ -47,6 +50,8 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
             let group = quoted(before_colon);
             vec![format!("highwater groups reset --topic {topic}:{partition} --to {to} {}    # {condition}", positional(&group))]
         }
+        Kind::GroupBeforeStart => vec![format!("highwater groups reset --topic {topic}:{partition} --to start {}    # stop its consumers first; or delete the group", positional(&quoted(before_colon)))],
+        Kind::SkippedRecords => vec![format!("highwater configs show topic {topic} --all    # raise retention.ms or retention.bytes; the broker's log has the count")],
         Kind::StaleGroupEpoch => vec![format!("highwater groups lag {}", positional(&quoted(before_colon)))],
         Kind::RolledBackProducer => vec![format!("highwater transactions fence {}    # aborts its open transaction, so save those records first", positional(&label))],
         Kind::HangingTransaction => vec![format!("highwater transactions abort --topic {topic} --partition {partition} --start-offset {after_colon}    # after a restore, save its records first")],

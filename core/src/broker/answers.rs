@@ -4,7 +4,7 @@ use alloc::collections::BTreeSet;
 
 use super::Broker;
 use crate::error::ErrorCode;
-use crate::handlers::{on_admission, on_high_watermarks, on_internal_topics};
+use crate::handlers::{on_admission, on_high_watermarks, on_internal_topics, on_log_starts};
 use crate::ids::{BrokerId, CallId};
 use crate::protocol::{Answer, Response};
 use crate::turn::{Call, Parked, Then, Turn, Until};
@@ -42,6 +42,17 @@ impl Broker {
             }
             (Call::ShareLag(request), Answer::Body(Response::ListOffsets(response))) => {
                 on_high_watermarks(turn, request, Some(&response))
+            }
+            (Call::SubscriptionEnds(group, at), Answer::Body(Response::ListOffsets(response))) => {
+                let image = turn.image;
+                _ = self
+                    .coordinators
+                    .decide(turn, replicas.table_mut(), &group, |groups, fx| {
+                        groups.on_subscription_ends(image, (&group, at), &response, fx)
+                    });
+            }
+            (Call::LogStarts(group, offsets), Answer::Body(Response::ListOffsets(response))) => {
+                on_log_starts(turn, &group, &offsets, &response)
             }
             (Call::Forward { shows }, Answer::Body(response)) => {
                 on_forwarded(turn, id, shows, &response);
@@ -114,6 +125,8 @@ impl Broker {
                     .on_response(turn, self.replicas.table(), &group, &call, None)
             }
             Call::ShareLag(request) => on_high_watermarks(turn, request, None),
+            // The group starts by the time of its subscription, and the check is only a report.
+            Call::SubscriptionEnds(..) | Call::LogStarts(..) => {}
             Call::Create(names) => turn.not_created(&names),
             // The group's next heartbeat asks again.
             Call::InternalTopics(_) => {}

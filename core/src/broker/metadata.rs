@@ -149,6 +149,10 @@ impl Broker {
         let gone = delta.removed.iter().map(|(_, topic)| topic.id).collect();
         self.coordinators
             .forget_topics(turn, self.replicas.table_mut(), &gone);
+        if !delta.created.is_empty() {
+            self.coordinators
+                .on_new_topics(turn, self.replicas.table_mut());
+        }
         if !joined {
             for (kind, resource, key) in &delta.configs {
                 if let Some(note) = turn.image.ignored_config(turn.config, *kind, resource, key) {
@@ -234,6 +238,8 @@ impl Broker {
         } else if updates_roles {
             self.replicas.on_all_partitions(turn);
         }
+        self.coordinators
+            .on_new_topics(turn, self.replicas.table_mut());
         self.session.on_metadata(turn, &mut self.replicas);
         self.on_topics(turn);
     }

@@ -151,6 +151,10 @@ pub struct ShareGroupSettings {
     pub max_state_bytes: u64,
     /// `errors.deadletterqueue.topic.name.prefix`.
     pub dead_letter_prefix: Str,
+    /// `group.share.keep.dead.letters`.
+    pub keeps_dead_letters: bool,
+    /// `group.share.start.at.subscription`.
+    pub starts_at_subscription: bool,
 }
 
 impl Default for ShareGroupSettings {
@@ -166,6 +170,8 @@ impl Default for ShareGroupSettings {
             max_share_sessions: 2_000,
             max_state_bytes: 256 << 20,
             dead_letter_prefix: Str::from_static("dlq."),
+            keeps_dead_letters: false,
+            starts_at_subscription: false,
         }
     }
 }

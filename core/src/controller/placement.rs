@@ -70,7 +70,7 @@ pub(crate) fn plan_topic(
         let why = format!("topic '{}' already exists", topic.name);
         return Err(Reject::new(ErrorCode::TopicAlreadyExists, why));
     }
-    if let Some(other) = collides(image, &topic.name) {
+    if let Some(other) = image.colliding_topic(&topic.name) {
         let why = format!(
             "Topic '{}' collides with existing topic: {other}",
             topic.name
@@ -328,18 +328,6 @@ pub(crate) fn plan_removal(
         ..RemoveTopicRecord::default()
     };
     Ok((name.clone(), topic.id, Record::RemoveTopic(record)))
-}
-
-/// The topic whose name differs in dots and underscores only: metrics would not tell the two apart, so Kafka has but one.
-fn collides<'a>(image: &'a Image, name: &Str) -> Option<&'a Str> {
-    let like = |byte: u8| if byte == b'.' { b'_' } else { byte };
-    let cannot_collide = !name.contains(['.', '_']);
-    mutant!(NamesCollide => cannot_collide = true);
-    if cannot_collide {
-        return None;
-    }
-    let alike = |other: &&Str| other.bytes().map(like).eq(name.bytes().map(like));
-    image.topics.keys().find(alike)
 }
 
 /// Replicas for each partition: those that were asked for, or brokers in turn.

@@ -42,6 +42,11 @@ impl Groups {
         }
     }
 
+    /// Returns true if a group has members.
+    pub(crate) fn is_running(&self, name: &Str) -> bool {
+        !matches!(self.needs(name), Needs::Since(_))
+    }
+
     /// Returns a test for the offsets that a group has not used within the retention time. It takes the topic and the offset.
     pub(crate) fn unused_by(
         &self,

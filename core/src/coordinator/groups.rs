@@ -112,6 +112,7 @@ impl Machine for Groups {
             // Offsets in other unknown topics stay until they expire, because those topics may return with later metadata.
             let deleted = BTreeSet::from_iter(&turn.evidence.deleted_topics);
             self.forget_topics(|id| *id == Uuid::ZERO || deleted.contains(id), fx);
+            self.on_new_topics(Context::of(turn), fx);
         }
     }
 

@@ -5,7 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Effects, Groups};
+use super::{Context, Effects, Groups};
 use crate::config::Config;
 use crate::error::{ErrorCode, Fault};
 use crate::ids::{Epoch, LogId, Offset, ReadId, ReqId};
@@ -536,6 +536,19 @@ impl Coordinators {
             return Err(ErrorCode::InvalidGroupId);
         }
         self.decide(turn, replicas, group, decide)
+    }
+
+    /// Topics were created, which share groups may be waiting for.
+    pub(crate) fn on_new_topics(&mut self, turn: &mut Turn<'_>, replicas: &mut ReplicaTable) {
+        let context = Context::of(turn);
+        let waiting = self
+            .ready()
+            .filter(|it| !it.state.share_groups.is_empty() && !turn.is_stopping());
+        for log in Vec::from_iter(waiting.map(|it| it.log)) {
+            self.decide_in(turn, replicas, log, |groups, fx| {
+                groups.on_new_topics(context, fx)
+            });
+        }
     }
 
     /// These topics are gone, and with them where groups were in them.

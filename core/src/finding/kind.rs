@@ -24,6 +24,7 @@ named! {
         LaterHistory = "later_history": "A broker that finds a later history of its cluster in the object store.",
         FailingStore = "failing_store": "A broker that cannot use the object store.",
         WrongStore = "wrong_store": "A broker that has another object store than the cluster.",
+        SkippedRecords = "skipped_records": "A `GROUP:TOPIC-PARTITION` that has resumed within the last hour, after its unread records were deleted.",
         // The health check finds these by asking several nodes.
         NoController = "no_controller": "The cluster, which has no active controller.",
         SilentVoter = "silent_voter": "A voter that the active controller does not hear from.",
@@ -32,6 +33,7 @@ named! {
         OfflinePartition = "offline_partition": "A partition without a leader.",
         UnderReplicated = "under_replicated": "A partition whose ISR lacks a replica.",
         GroupBeyondEnd = "group_beyond_end": "A `GROUP:TOPIC-PARTITION` whose committed offset would skip records.",
+        GroupBeforeStart = "group_before_start": "A `GROUP:TOPIC-PARTITION` in use whose unread records were deleted.",
         StaleGroupEpoch = "stale_group_epoch": "A `GROUP:TOPIC-PARTITION` whose committed leader epoch does not fit its offset.",
         HangingTransaction = "hanging_transaction": "A `TOPIC-PARTITION:OFFSET` where a transaction begins that no coordinator will end.",
         RolledBackProducer = "rolled_back_producer": "A transactional ID whose coordinator and partitions disagree.",

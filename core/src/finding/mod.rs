@@ -86,3 +86,13 @@ impl Finding {
         Self { offsets, ..self }
     }
 }
+
+/// Returns how many offsets were deleted that a group had not read.
+///
+/// One alone does not count. It is a transaction marker whenever a client commits the offset after its last record, as most do.
+pub fn deleted_unread(committed: Offset, log_start: Offset) -> i64 {
+    match log_start.saturating_sub(committed) {
+        count if count > 1 && committed >= 0 => count,
+        _ => 0,
+    }
+}

@@ -9,6 +9,7 @@ mod cluster;
 mod configs;
 mod consumer_groups;
 pub(crate) mod delegation_tokens;
+mod deleted_records;
 mod describe_transactions;
 mod epochs;
 mod fetch;
@@ -52,6 +53,7 @@ pub(crate) use authorize::{admit, unanswered};
 pub(crate) use cluster::describe_cluster;
 pub(crate) use configs::{describe_configs, list_config_resources};
 pub(crate) use consumer_groups::{consumer_group_describe, consumer_group_heartbeat};
+pub(crate) use deleted_records::on_log_starts;
 pub(crate) use describe_transactions::{
     describe_producers, describe_transactions, list_transactions,
 };

@@ -7,6 +7,7 @@ use crate::coordinator::{
     Committed, Committer, Coordinators, Effects, Groups, Members, reply_committed,
 };
 use crate::error::ErrorCode;
+use crate::handlers::deleted_records::check_log_starts;
 use crate::handlers::once::once;
 use crate::ids::LogId;
 use crate::image::Image;
@@ -206,7 +207,7 @@ pub(crate) fn offset_fetch(
     let response = if asked.version >= 8 {
         let how = (asked.version, request.require_stable);
         let groups = once(&request.groups, |group| &group.group_id);
-        let rows = groups.map(|group| fetch_group(turn.image, how, group, state(&group.group_id)));
+        let rows = groups.map(|group| fetch_group(turn, how, group, state(&group.group_id)));
         OffsetFetchResponse {
             groups: rows.collect(),
             ..OffsetFetchResponse::default()
@@ -214,12 +215,24 @@ pub(crate) fn offset_fetch(
     } else {
         fetch_single(turn.image, asked.version, request, state(&request.group_id))
     };
+    // Consumers name their partitions, and most tools do not.
+    let named = request
+        .groups
+        .iter()
+        .filter(|group| group.topics.is_some())
+        .map(|group| &group.group_id);
+    let single = (asked.version < 8 && request.topics.is_some()).then_some(&request.group_id);
+    for name in BTreeSet::from_iter(named.chain(single)) {
+        if let Ok(coordinator) = coordinators.of(turn, replicas, name) {
+            check_log_starts(turn, &coordinator.state, name);
+        }
+    }
     let response = Response::OffsetFetch(response);
     reply_committed(turn, replicas, asked.id, logs, response);
 }
 
 fn fetch_group(
-    image: &Image,
+    turn: &Turn<'_>,
     (version, require_stable): (i16, bool),
     asked: &OffsetFetchRequestGroup,
     state: Result<&Groups, ErrorCode>,
@@ -247,9 +260,10 @@ fn fetch_group(
             return row;
         }
     };
-    let by_id = version >= 10;
+    let (image, by_id) = (turn.image, version >= 10);
     match &asked.topics {
         None => {
+            let is_unused = state.unused_by(&asked.group_id, turn.config, turn.now.wall);
             for (topic, partition, committed) in all(image, state, &asked.group_id) {
                 if row.topics.last().is_none_or(|last| last.name != *topic) {
                     let name = topic.clone();
@@ -260,11 +274,10 @@ fn fetch_group(
                     });
                 }
                 if let Some(last) = row.topics.last_mut() {
-                    last.partitions.push(partition_row(
-                        partition,
-                        Some(committed),
-                        ErrorCode::None,
-                    ));
+                    last.partitions.push(OffsetFetchResponsePartitions {
+                        is_unused: is_unused(topic, committed),
+                        ..partition_row(partition, Some(committed), ErrorCode::None)
+                    });
                 }
             }
         }

@@ -13,8 +13,8 @@ use crate::handlers::operations;
 use crate::image::Image;
 use crate::protocol::{Asked, Response};
 use crate::replica::ReplicaTable;
-use crate::share::{MAX_ID_LEN, STATE_BYTES};
-use crate::turn::Turn;
+use crate::share::{GroupConfig, MAX_ID_LEN, STATE_BYTES};
+use crate::turn::{Call, Turn};
 use crate::wire::Str;
 use crate::wire::generated::share_group_describe_response::{
     Assignment, DescribedGroup, Member, TopicPartitions,
@@ -61,12 +61,19 @@ pub(crate) fn share_group_heartbeat(
     request: &ShareGroupHeartbeatRequest,
 ) {
     let context = Context::of(turn);
+    let (mut subscribed, mut at) = (Vec::new(), turn.now.wall);
     let decided = validate(request).and_then(|()| {
         let decided = coordinators.decide(turn, replicas, &request.group_id, |groups, fx| {
-            groups.share_heartbeat(context, asked, request, fx)
+            (subscribed, at) = (groups.share_heartbeat(context, asked, request, fx), fx.wall);
         });
         decided.map_err(|code| Reject::new(code, ""))
     });
+    if !subscribed.is_empty() {
+        let name = request.group_id.detach();
+        let config = GroupConfig::of(&context.config.share_groups, context.image, &name);
+        let call = |_: &_| Call::SubscriptionEnds(name.clone(), at);
+        turn.list_offsets(subscribed, (-1, config.is_read_committed), call);
+    }
     if let Err(reject) = decided {
         turn.reply(asked.id, share_heartbeat_refused(reject));
     }

@@ -9,9 +9,9 @@ use crate::coordinator::{Coordinators, Effects, Groups, StoredPartition};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::handlers::share_groups::{check_group, message_of};
-use crate::ids::{BrokerId, ReqId};
+use crate::ids::ReqId;
 use crate::image::Image;
-use crate::protocol::{Asked, Body, Response, by_topic, list_offsets_call};
+use crate::protocol::{Asked, Response, by_topic};
 use crate::replica::ReplicaTable;
 use crate::turn::{Call, Describing, LagRow, Parked, Turn};
 use crate::wire::generated::alter_share_group_offsets_response::{
@@ -65,43 +65,23 @@ pub(crate) fn describe_share_group_offsets(
         }
         describing.response.groups.push(row);
     }
-    let mut wanted: BTreeMap<BrokerId, BTreeMap<Str, Vec<i32>>> = BTreeMap::new();
-    for (name, number) in describing.rows.keys().filter(|_| asked.version >= 1) {
-        if let Some(leader) = turn
-            .image
-            .topics
-            .get(name)
-            .and_then(|topic| turn.image.partition(topic.id, *number)?.leader)
-        {
-            wanted
-                .entry(leader)
-                .or_default()
-                .entry(name.clone())
-                .or_default()
-                .push(*number);
-        }
-    }
-    if wanted.is_empty() {
+    let wanted = describing
+        .rows
+        .keys()
+        .filter(|_| asked.version >= 1)
+        .cloned();
+    describing.calls = turn.list_offsets(wanted, (-1, false), |_| Call::ShareLag(asked.id));
+    if describing.calls == 0 {
         return turn.reply(
             asked.id,
             Response::DescribeShareGroupOffsets(describing.response),
         );
     }
-    describing.calls = wanted.len();
     turn.park_for(
         asked.id,
         Parked::ShareLag(Box::new(describing)),
         LAG_TIMEOUT,
     );
-    for (leader, topics) in wanted {
-        let (version, request) = list_offsets_call(topics, -1, false);
-        turn.ask(
-            leader,
-            Call::ShareLag(asked.id),
-            version,
-            Body::ListOffsets(request),
-        );
-    }
 }
 
 /// Takes a leader's high watermarks, or `None` if it did not respond.

@@ -63,6 +63,7 @@ impl<'a> Findings<'a> {
             Kind::ForeignNode => nodes(kind, own.foreign.iter().chain(&relayed.foreign).copied()),
             Kind::WrongClock => nodes(kind, clocks.wrong(is_alone).iter().copied()),
             Kind::DelayedRetention => of_me(config.is_broker && clocks.is_expiry_delayed(is_alone)),
+            Kind::SkippedRecords => evidence.skips.findings().collect(),
             Kind::RolledBack => evidence.losses.clone(),
             Kind::UnrecoveredCopy | Kind::Quarantined => (evidence.copies.iter())
                 .filter(|copy| kind == Kind::Quarantined || copies::is_unrecovered(image, copy))

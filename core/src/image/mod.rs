@@ -18,6 +18,7 @@ mod snapshot;
 mod state;
 mod store;
 
+pub(crate) use configs::DEAD_LETTER_TOPIC;
 pub(crate) use configs::{
     Described, LONGEST, check_config, check_together, has_nul, is_mirror_config, list_default,
     refusal,

@@ -3,7 +3,9 @@
 use alloc::format;
 use alloc::string::{String, ToString};
 
+use super::Image;
 use crate::mutant;
+use crate::wire::Str;
 
 /// True for the name of the metadata log, which is no topic: nobody creates it, or deletes what has its name (KAFKA-14358).
 pub(crate) fn is_reserved(name: &str) -> bool {
@@ -30,4 +32,18 @@ pub(crate) fn illegal_name(name: &str) -> Option<String> {
         ));
     }
     None
+}
+
+impl Image {
+    /// The topic whose name differs in dots and underscores only: metrics would not tell the two apart, so Kafka has but one.
+    pub(crate) fn colliding_topic(&self, name: &str) -> Option<&Str> {
+        let like = |byte: u8| if byte == b'.' { b'_' } else { byte };
+        let cannot_collide = !name.contains(['.', '_']);
+        mutant!(NamesCollide => cannot_collide = true);
+        if cannot_collide {
+            return None;
+        }
+        let alike = |other: &&Str| other.bytes().map(like).eq(name.bytes().map(like));
+        self.topics.keys().find(alike)
+    }
 }

@@ -128,6 +128,11 @@ impl Node {
         crate::replica::Settings::of(topic, &self.image, &self.config).compression_level
     }
 
+    /// Returns true if the settings and the feature level promise as much for `acks=1` as for `acks=all`.
+    pub fn serves_acks_one_as_all(&self) -> bool {
+        self.config.acks_one_waits_for_isr && self.image.has_safe_defaults()
+    }
+
     /// Returns this broker's place in the cluster.
     pub fn status(&self) -> monitoring::Status {
         let me = self.config.broker;

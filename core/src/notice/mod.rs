@@ -207,6 +207,12 @@ pub enum Notice {
         folder: String,
         error: RemoteError,
     },
+    /// A consumer group resumes, and retention or DeleteRecords has removed offsets that it had not read.
+    GroupRecordsDeleted {
+        group: Str,
+        folder: String,
+        records: i64,
+    },
     /// Retention or DeleteRecords has removed offsets that a share group had not finished.
     ShareRecordsDeleted {
         group: Str,

@@ -181,7 +181,7 @@ impl GroupConfig {
 }
 
 /// Returns a hash that is never 0. It is stored, so it must not change. Keys that collide only wait for each other.
-fn hash_key(key: &[u8]) -> u64 {
+pub(super) fn hash_key(key: &[u8]) -> u64 {
     Sha256::digest(key)[..8]
         .iter()
         .fold(0, |hash, &byte| hash << 8 | u64::from(byte))

@@ -8,12 +8,13 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use super::default_topic::{self, accepts_dead_letters};
 use super::group::Group;
 use super::{Context, DeadRecord};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId, Offset, ReadId};
 use crate::notice::Notice;
-use crate::protocol::{Body, Produce, ProducePartition, ProduceTopic, Response};
+use crate::protocol::{Body, Control, Produce, ProducePartition, ProduceTopic, Response};
 use crate::records::Batch;
 use crate::records::build::BatchBuilder;
 use crate::records::read::Records;
@@ -25,7 +26,13 @@ use crate::wire::{Str, Uuid};
 const PRODUCE_VERSION: i16 = 13;
 const PRODUCE_TIMEOUT_MS: i32 = 5_000;
 
+const CREATE_TOPICS_VERSION: i16 = 7;
+
 const RETRY_MS: i64 = 1_000;
+
+/// A new topic takes a moment to have a leader. These retries are not logged, and go on after the last member has left.
+const NEW_TOPIC_RETRIES: u8 = 40;
+const NEW_TOPIC_RETRY_MS: i64 = 250;
 
 /// The dead letters in one batch.
 const MAX_RECORDS: usize = 1_000;
@@ -38,12 +45,15 @@ pub(super) struct DeadLetters {
     pub(super) retry_at: Option<i64>,
     /// The last failure, which has been logged.
     failure: Option<String>,
+    /// What is left of [`NEW_TOPIC_RETRIES`].
+    new_topic_retries: u8,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 enum Step {
     #[default]
     Idle,
+    CreatingTopic,
     Reading(ReadId),
     /// The batch waits for the state write with this ticket.
     Committing {
@@ -59,7 +69,7 @@ enum Step {
 
 impl DeadLetters {
     pub(super) fn is_busy(&self) -> bool {
-        self.step != Step::Idle
+        self.step != Step::Idle || self.new_topic_retries > 0 && self.retry_at.is_some()
     }
 
     pub(super) fn read(&self) -> Option<ReadId> {
@@ -119,7 +129,7 @@ impl Group {
         else {
             return;
         };
-        if self.config.dead_letter_topic.is_none() {
+        if !self.config.policy.has_dead_letters {
             // The administrator has turned dead letters off.
             deliveries.archive(
                 &Vec::from_iter(deliveries.dead(0).map(|record| record.offset)),
@@ -131,6 +141,12 @@ impl Group {
         let (end, Some(replica)) = (deliveries.end(), cx.replicas.get(log)) else {
             return;
         };
+        if self.config.dead_letter_topic.is_none()
+            && let Some(name) = self.dead_letter_topic(cx)
+            && !cx.turn.image.topics.contains_key(&name)
+        {
+            return self.create_topic(cx, log, name);
+        }
         if !self.config.copies_dead_letters {
             return self.build_dead_letters(cx, log, first.offset..end, &[]);
         }
@@ -147,6 +163,54 @@ impl Group {
             partition.dead_letters.step = read.map_or(Step::Idle, Step::Reading);
             partition.dead_letters.retry_at = read.is_none().then_some(cx.now.mono + RETRY_MS);
         }
+    }
+
+    fn dead_letter_topic(&self, cx: &Context<'_, '_>) -> Option<Str> {
+        let settings = &cx.turn.config.share_groups;
+        (self.config.dead_letter_topic.clone())
+            .or_else(|| settings.default_dead_letter_topic(cx.turn.image, &self.name))
+    }
+
+    fn create_topic(&mut self, cx: &mut Context<'_, '_>, log: LogId, name: Str) {
+        let Some(partition) = self.partitions.get_mut(&log) else {
+            return;
+        };
+        let (letters, token) = (&mut partition.dead_letters, partition.token);
+        if letters.failure.is_none() && letters.new_topic_retries == 0 {
+            letters.new_topic_retries = NEW_TOPIC_RETRIES;
+        }
+        letters.step = Step::CreatingTopic;
+        let call = Call::Share(self.name.clone(), ShareCall::CreateTopic { log, token });
+        let request = Control::CreateTopics(default_topic::creation(name, PRODUCE_TIMEOUT_MS));
+        if !cx.turn.ask_controller(call, CREATE_TOPICS_VERSION, request) {
+            self.on_topic_created(cx, log, token, None);
+        }
+    }
+
+    pub(super) fn on_topic_created(
+        &mut self,
+        cx: &mut Context<'_, '_>,
+        log: LogId,
+        token: i64,
+        response: Option<Response>,
+    ) {
+        if (self.partitions.get(&log)).is_none_or(|partition| partition.token != token) {
+            return;
+        }
+        let message = match &response {
+            Some(Response::CreateTopics(response)) => {
+                (response.topics.first()).and_then(|row| row.error_message.as_deref())
+            }
+            _ => None,
+        };
+        // After a success too, the next attempt finds the topic in the metadata.
+        let why = message.unwrap_or("the controller has not confirmed it");
+        self.fail_dead_letters(
+            cx,
+            log,
+            format!("the dead letter topic cannot be created: {why}"),
+        );
+        self.touch(log);
     }
 
     /// Takes a chunk whose first `count` batches continue the log.
@@ -264,20 +328,15 @@ impl Group {
     ) -> Result<Target, String> {
         let (image, config) = (cx.turn.image, cx.turn.config);
         let name = self
-            .config
-            .dead_letter_topic
-            .clone()
+            .dead_letter_topic(cx)
             .ok_or("the group has no dead letter topic")?;
         let topic = image
             .topics
             .get(&name)
             .ok_or_else(|| format!("the topic {name} does not exist"))?;
-        // The broker writes without an ACL check, so the topic's owner must have agreed.
-        let is_enabled = topic
-            .configs
-            .get("errors.deadletterqueue.group.enable")
-            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
-        if !is_enabled || !name.starts_with(config.share_groups.dead_letter_prefix.as_str()) {
+        if !accepts_dead_letters(topic)
+            || !name.starts_with(config.share_groups.dead_letter_prefix.as_str())
+        {
             let prefix = &config.share_groups.dead_letter_prefix;
             return Err(format!(
                 "the topic {name} needs errors.deadletterqueue.group.enable=true and a name that starts with {prefix}"
@@ -331,6 +390,7 @@ impl Group {
             (Some(ErrorCode::None), Step::Sending { offsets }) => {
                 partition.deliveries.archive(&offsets, true, cx.now);
                 partition.dead_letters.failure = None;
+                partition.dead_letters.new_topic_retries = 0;
             }
             (Some(code), _) => {
                 self.fail_dead_letters(cx, log, format!("the produce request failed with {code:?}"))
@@ -349,7 +409,12 @@ impl Group {
             return;
         };
         let letters = &mut partition.dead_letters;
-        (letters.step, letters.retry_at) = (Step::Idle, Some(cx.now.mono + RETRY_MS));
+        letters.step = Step::Idle;
+        letters.new_topic_retries = letters.new_topic_retries.saturating_sub(1);
+        if letters.new_topic_retries > 0 {
+            return letters.retry_at = Some(cx.now.mono + NEW_TOPIC_RETRY_MS);
+        }
+        letters.retry_at = Some(cx.now.mono + RETRY_MS);
         if letters.failure.replace(reason.clone()).as_ref() != Some(&reason) {
             cx.turn.notice(Notice::DeadLettersFailed {
                 group: self.name.clone(),

@@ -121,12 +121,15 @@ pub struct Deliveries {
     dead_letters: i64,
     /// The size of the latest delivery after which deliveries shrink.
     last_full_delivery: usize,
+    /// Until the start is chosen: the time of the group's subscription, and the log end at that time.
+    pub(super) subscribed_at: Option<i64>,
+    pub(super) subscription_offset: Option<Offset>,
 }
 
 impl Deliveries {
     /// Sets where a group that has read nothing yet starts.
     pub fn start_at(&mut self, offset: Offset) {
-        self.end = offset;
+        (self.end, self.subscribed_at, self.subscription_offset) = (offset, None, None);
     }
 
     /// Rebuilds the state from what the coordinator has stored. Returns `None` if a block is malformed.
@@ -151,6 +154,8 @@ impl Deliveries {
             redeliveries: progress.redeliveries,
             dead_letters: progress.dead_letters,
             end: progress.end_offset,
+            subscribed_at: Some(progress.subscribed_at).filter(|time| *time >= 0),
+            subscription_offset: Some(progress.subscription_offset).filter(|offset| *offset >= 0),
             ..Self::default()
         }
     }
@@ -270,6 +275,8 @@ impl Deliveries {
             pending_dead_letters: self.counts.dead as i32,
             redeliveries: self.redeliveries,
             dead_letters: self.dead_letters,
+            subscribed_at: self.subscribed_at.unwrap_or(-1),
+            subscription_offset: self.subscription_offset.unwrap_or(-1),
         }
     }
 

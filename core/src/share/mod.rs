@@ -9,6 +9,7 @@ mod admit;
 mod block;
 mod budget;
 mod dead_letters;
+mod default_topic;
 mod deliveries;
 mod group;
 mod partition;
@@ -200,6 +201,9 @@ impl Shares {
         self.with_group(turn, replicas, name, |group, cx| match *call {
             ShareCall::State => group.on_state_response(cx, response),
             ShareCall::Start { log, token } => group.on_start_offset(cx, log, token, response),
+            ShareCall::CreateTopic { log, token } => {
+                group.on_topic_created(cx, log, token, response)
+            }
             ShareCall::DeadLetters { log, token } => {
                 group.on_dead_letters_written(cx, log, token, response)
             }

@@ -250,6 +250,11 @@ impl SharePartition {
         self.trimming = (self.trimmed < start).then_some(records);
         if self.trimming.is_none() && records > 0 {
             probe!(ShareRecordsDeleted);
+            // A queue has no retention, so this was a purge.
+            let settings = &replica.settings;
+            if settings.retention_ms.is_some() || settings.retention_bytes.is_some() {
+                (cx.turn.evidence.skips).add(group, &replica.folder(), cx.turn.now.mono);
+            }
             cx.turn.notice(Notice::ShareRecordsDeleted {
                 group: group.clone(),
                 folder: replica.folder(),
@@ -293,10 +298,17 @@ impl Group {
                 self.writer.request(log)
             }
             Phase::Starting { has_asked: false } if may_start => {
+                if self.config.offset_reset == OffsetReset::Latest
+                    && let Some(offset) = partition.deliveries.subscription_offset
+                {
+                    self.start_at(log, offset);
+                    // The log may start beyond the offset, and nothing is admitted before that is trimmed.
+                    return self.prepare(cx, log);
+                }
                 partition.phase = Phase::Starting { has_asked: true };
                 let timestamp = match self.config.offset_reset {
                     OffsetReset::Earliest => EARLIEST,
-                    OffsetReset::Latest => LATEST,
+                    OffsetReset::Latest => partition.deliveries.subscribed_at.unwrap_or(LATEST),
                     OffsetReset::ByDuration(ms) => cx.now.wall.saturating_sub(ms).max(0),
                 };
                 let wanted = [(replica.topic.clone(), Vec::from([replica.number]))];
@@ -345,19 +357,25 @@ impl Group {
         partition.has_unreported_loss =
             row.is_some_and(|row| row.error_code == ErrorCode::UnknownServerError.code());
         if let Some(row) = row.filter(|row| row.error_code == 0) {
-            // No record is as recent as `by_duration` asks for.
+            // No record is as recent as the time that was asked for.
             let offset = if row.offset < 0 {
                 self.config.read_limit(replica)
             } else {
                 row.offset
             };
+            return self.start_at(log, offset);
+        }
+        partition.phase = Phase::Starting { has_asked: false };
+        partition.retry_at = Some(cx.now.mono + RETRY_MS);
+        self.touch(log);
+    }
+
+    fn start_at(&mut self, log: LogId, offset: Offset) {
+        if let Some(partition) = self.partitions.get_mut(&log) {
             partition.deliveries.start_at(offset);
             partition.phase = Phase::Ready;
             self.writer.request(log);
-        } else {
-            partition.phase = Phase::Starting { has_asked: false };
-            partition.retry_at = Some(cx.now.mono + RETRY_MS);
+            self.touch(log);
         }
-        self.touch(log);
     }
 }

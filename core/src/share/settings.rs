@@ -7,7 +7,7 @@ use alloc::string::String;
 use super::deliveries::Policy;
 use super::routing::Routing;
 use crate::config::{Bounded, ShareGroupSettings};
-use crate::image::{Image, ResourceType};
+use crate::image::{DEAD_LETTER_TOPIC, Image, ResourceType};
 use crate::wire::Str;
 
 const SESSION_TIMEOUT: &str = "share.session.timeout.ms";
@@ -17,7 +17,6 @@ const DELIVERY_LIMIT: &str = "share.delivery.count.limit";
 const MAX_LOCKS: &str = "share.partition.max.record.locks";
 const OFFSET_RESET: &str = "share.auto.offset.reset";
 const ROUTING_PATTERNS: &str = "share.routing.patterns";
-const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
 /// A delivery count is stored in one byte.
 pub const MAX_DELIVERY_LIMIT: u32 = u8::MAX as u32;
@@ -149,12 +148,13 @@ pub(crate) struct GroupConfig {
     pub(super) prefetch: Option<u32>,
     pub(super) policy: Policy,
     pub(super) offset_reset: OffsetReset,
-    pub(super) is_read_committed: bool,
+    pub(crate) is_read_committed: bool,
     pub(super) may_renew: bool,
     pub(super) delay_ms: i64,
     pub(super) time_header: Option<Str>,
     pub(super) is_ordered_by_key: bool,
     pub(super) routing: Option<Routing>,
+    /// The configured one.
     pub(super) dead_letter_topic: Option<Str>,
     pub(super) copies_dead_letters: bool,
 }
@@ -170,6 +170,8 @@ impl GroupConfig {
                 .unwrap_or(default)
         };
         let dead_letter_topic = text(DEAD_LETTER_TOPIC).map(Str::from);
+        // An empty name turns dead letters off.
+        let is_unset = configs.is_none_or(|configs| !configs.contains_key(DEAD_LETTER_TOPIC));
         Self {
             session_timeout_ms: settings.in_force(SESSION_TIMEOUT, configs),
             heartbeat_interval_ms: settings.in_force(HEARTBEAT_INTERVAL, configs),
@@ -188,7 +190,8 @@ impl GroupConfig {
                     .min(MAX_DELIVERY_LIMIT) as u8,
                 backoff_ms: number("share.retry.backoff.ms", 0),
                 max_backoff_ms: number("share.retry.backoff.max.ms", 900_000),
-                has_dead_letters: dead_letter_topic.is_some(),
+                has_dead_letters: dead_letter_topic.is_some()
+                    || is_unset && settings.keeps_dead_letters,
             },
             offset_reset: text(OFFSET_RESET)
                 .and_then(OffsetReset::parse)
@@ -200,8 +203,10 @@ impl GroupConfig {
             is_ordered_by_key: is("share.ordering", "key"),
             routing: text(ROUTING_PATTERNS)
                 .map(|patterns| Routing::new(patterns, text("share.routing.header"))),
+            // Other users may be able to read the default topic, but not the source.
+            copies_dead_letters: dead_letter_topic.is_some()
+                && is("errors.deadletterqueue.copy.record.enable", "true"),
             dead_letter_topic,
-            copies_dead_letters: is("errors.deadletterqueue.copy.record.enable", "true"),
         }
     }
 

@@ -5,13 +5,14 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::effect::Effect;
-use crate::ids::{BrokerId, CallId, ConnId, Epoch, LogId, Peer, ReqId};
+use crate::ids::{BrokerId, CallId, ConnId, Epoch, LogId, Offset, Peer, ReqId};
 use crate::mutant;
 use crate::names::is_internal;
 use crate::notice::Notice;
-use crate::protocol::{Body, Client, Control, Origin, Request};
+use crate::protocol::{Body, Client, Control, Origin, Request, list_offsets_call};
 use crate::quorum::QuorumRole;
 use crate::security::QuotaKind;
+use crate::time::Wall;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::CreateTopicsRequest;
@@ -45,6 +46,10 @@ pub(crate) enum Call {
     Share(Str, ShareCall),
     /// The high watermarks that a description of share groups waits for.
     ShareLag(ReqId),
+    /// The log ends for the subscription of this share group at this time.
+    SubscriptionEnds(Str, Wall),
+    /// The log starts of the partitions in which this group has these offsets.
+    LogStarts(Str, BTreeMap<(Str, i32), Offset>),
     /// Nobody waits for its answer any more. It may still come, so its id is not free.
     GivenUp,
 }
@@ -86,6 +91,11 @@ pub(crate) enum ShareCall {
         log: LogId,
         token: i64,
     },
+    /// The group's default dead letter topic.
+    CreateTopic {
+        log: LogId,
+        token: i64,
+    },
     DeadLetters {
         log: LogId,
         token: i64,
@@ -96,11 +106,14 @@ impl Call {
     /// True for what is asked of whoever is the active controller.
     fn is_of_controller(&self) -> bool {
         match self {
+            Self::Share(_, ShareCall::CreateTopic { .. }) => true,
             Self::Fetch
             | Self::GivenUp
             | Self::Admission(_)
             | Self::Markers(_)
             | Self::Share(..)
+            | Self::SubscriptionEnds(..)
+            | Self::LogStarts(..)
             | Self::ShareLag(_) => false,
             Self::Register
             | Self::Heartbeat
@@ -279,6 +292,30 @@ impl Turn<'_> {
     /// Asks a broker, which may be this one, by the same road: it is answered once what it does is committed.
     pub(crate) fn ask(&mut self, broker: BrokerId, call: Call, version: i16, body: Body) -> CallId {
         self.send(broker, call, Request::own(version, body))
+    }
+
+    /// Sends a ListOffsets to each leader of these partitions, and returns their number. `call` gets the partitions of one leader.
+    pub(crate) fn list_offsets(
+        &mut self,
+        partitions: impl IntoIterator<Item = (Str, i32)>,
+        (timestamp, is_read_committed): (i64, bool),
+        call: impl Fn(&BTreeMap<Str, Vec<i32>>) -> Call,
+    ) -> usize {
+        let mut leaders: BTreeMap<BrokerId, BTreeMap<Str, Vec<i32>>> = BTreeMap::new();
+        for (name, number) in partitions {
+            let topic = self.image.topics.get(&name);
+            if let Some(leader) = topic.and_then(|it| self.image.partition(it.id, number)?.leader) {
+                let topics = leaders.entry(leader).or_default();
+                topics.entry(name).or_default().push(number);
+            }
+        }
+        let count = leaders.len();
+        for (leader, topics) in leaders {
+            let call = call(&topics);
+            let (version, request) = list_offsets_call(topics, timestamp, is_read_committed);
+            self.ask(leader, call, version, Body::ListOffsets(request));
+        }
+        count
     }
 
     fn send(&mut self, broker: BrokerId, call: Call, mut asked: Request) -> CallId {

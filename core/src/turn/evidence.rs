@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Turn;
+use super::skips::Skips;
 use crate::event::{QuarantinedCopy, Sign};
 use crate::finding::Finding;
 use crate::ids::BrokerId;
@@ -34,6 +35,7 @@ pub(crate) struct Evidence {
     pub(crate) has_listed_directory: bool,
     pub(crate) losses: Vec<Finding>,
     pub(crate) copies: Vec<QuarantinedCopy>,
+    pub(crate) skips: Skips,
 }
 
 #[derive(Clone, Debug, Default)]

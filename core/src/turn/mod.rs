@@ -10,6 +10,7 @@ mod fetch_sessions;
 mod reader;
 mod remote_reads;
 mod restrictions;
+mod skips;
 mod waiting;
 
 pub(crate) use calls::{Admission, Call, Calls, Marking, ShareCall};

@@ -23,6 +23,7 @@ use highwater_core::{BrokerId, ErrorCode, Event, Fault, ReqId, Time, TimerId};
 
 use crate::alone::{Alone, delete};
 
+mod deleted_records;
 mod members;
 mod read_back;
 

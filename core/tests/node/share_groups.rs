@@ -37,6 +37,7 @@ macro_rules! call {
 
 mod admin;
 mod bounds;
+mod defaults;
 mod delivery;
 mod queues;
 

@@ -197,6 +197,8 @@ impl Settings {
         config.replication_factor = highwater_core::metadata::DEFAULT_REPLICAS;
         config.acks_one_waits_for_isr = true;
         config.retention_counts_arrival = true;
+        config.share_groups.keeps_dead_letters = true;
+        config.share_groups.starts_at_subscription = true;
         config.validates_compressed_batches = true;
         config.remote_delete_delay_ms = 24 * 3_600_000;
         (

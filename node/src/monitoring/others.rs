@@ -114,6 +114,7 @@ fn take(lags: &mut [Lag], rows: &[Row], told: &[FetchedPartition]) -> Vec<Row> {
             continue;
         }
         let lag = &mut lags[at];
+        lag.at.log_start = Some(told.log_start);
         let first = lag.at.committed.max(told.log_start);
         lag.records = Some((told.high_watermark - first).max(0));
         let header = told.batches.first().map(Batch::header);

@@ -417,6 +417,15 @@ impl Page {
         let help = "Offsets from the group's committed offset, or the log start if that is later or there is no commit, to the high watermark.";
         let records = rows().filter_map(|(of, lag)| Some((of, lag.records?)));
         gauges(to, "highwater_group_lag", help, records)?;
+        let help = "Offsets that were deleted before the consumer group had read them. It is absent if there are none.";
+        let deleted = rows()
+            .filter(|(_, lag)| lag.has_commit && lag.share.is_none())
+            .filter_map(|(of, lag)| {
+                let count =
+                    highwater_core::finding::deleted_unread(lag.at.committed, lag.at.log_start?);
+                (count > 0).then_some((of, count))
+            });
+        gauges(to, "highwater_group_deleted_records", help, deleted)?;
         let help = "Age of the oldest record batch that the group has not consumed, or 0 if there is none.";
         let seconds = rows().filter_map(|(of, lag)| Some((of, lag.seconds?)));
         gauges(to, "highwater_group_lag_seconds", help, seconds)

@@ -334,6 +334,17 @@ fn write_notice(note: &Notice) {
             members,
             "consumer group state changed"
         ),
+        Notice::GroupRecordsDeleted {
+            group,
+            folder,
+            records,
+        } => warn!(
+            event = "group_records_deleted",
+            group = &group[..group.floor_char_boundary(MAX_GROUP_ID)],
+            partition = folder,
+            records,
+            "records were deleted before the consumer group had read them"
+        ),
         Notice::ShareRecordsDeleted {
             group,
             folder,

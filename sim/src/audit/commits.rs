@@ -112,8 +112,11 @@ impl Commits {
             self.current = Some(*id);
             // An earlier process may have had this id.
             self.requests.remove(&(me, *id));
+            let waits_for_isr = |acks| acks == -1 || acks == 1 && node.serves_acks_one_as_all();
             match &request.body {
-                Body::Produce(produce) if produce.acks != -1 => self.weak.insert((me, *id)),
+                Body::Produce(produce) if !waits_for_isr(produce.acks) => {
+                    self.weak.insert((me, *id))
+                }
                 _ => self.weak.remove(&(me, *id)),
             };
         }

@@ -286,6 +286,9 @@ impl Crowd<'_> {
         let shared = share::Shared {
             plan: self.plan.share.clone(),
             history: self.share_history.clone(),
+            starts_at_subscription: !self.plan.has_kafka_settings
+                && self.plan.initial_level
+                    >= highwater_core::metadata::SAFE_DEFAULTS_METADATA_VERSION,
             configured: configured.clone(),
             gate: Default::default(),
             calm: self.stay.clone(),

@@ -366,7 +366,9 @@ fn with_test_defaults(cluster: ClusterBuilder) -> ClusterBuilder {
     ];
     let cluster = (cluster.set_default("auto.create.topics.enable", "false"))
         // The application may be deployed on Kafka.
-        .set_default("acks.one.waits.for.isr", "false");
+        .set_default("acks.one.waits.for.isr", "false")
+        .set_default("group.share.keep.dead.letters", "false")
+        .set_default("group.share.start.at.subscription", "false");
     defaults.iter().fold(cluster, |cluster, (key, value)| {
         cluster.set_default(key, &value.to_string())
     })

@@ -90,6 +90,7 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.config.sets_replication_factor = plan.has_kafka_settings;
     settings.config.retention_counts_arrival = !plan.has_kafka_settings;
     settings.config.acks_one_waits_for_isr = !plan.has_kafka_settings;
+    settings.config.share_groups.starts_at_subscription = !plan.has_kafka_settings;
     // The checks expect the plan's minimum, which the default has only in this case.
     let is_default = !plan.has_kafka_settings
         && plan.initial_level >= SAFE_DEFAULTS_METADATA_VERSION

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::records::Change;
-use super::{ShareGroup, ShareMember, Told};
+use super::{ShareGroup, ShareMember, Subscribed, Told};
 use crate::coordinator::modern::check_group_exists;
 use crate::coordinator::{Context, Effects, Groups};
 use crate::error::{ErrorCode, Reject};
@@ -19,19 +19,21 @@ use crate::wire::generated::share_group_heartbeat_response::{Assignment, TopicPa
 use crate::wire::generated::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
 impl Groups {
-    /// Handles a heartbeat whose fields have been validated.
+    /// Handles a heartbeat whose fields have been validated. Returns the partitions that the group has first subscribed to.
     pub(crate) fn share_heartbeat(
         &mut self,
         context: Context<'_>,
         asked: &Asked,
         request: &ShareGroupHeartbeatRequest,
         fx: &mut Effects,
-    ) {
-        let decided = self.decide_share_heartbeat(context, asked, request, fx);
+    ) -> Subscribed {
+        let mut subscribed = Subscribed::new();
+        let decided = self.decide_share_heartbeat(context, asked, request, &mut subscribed, fx);
         fx.committed.push((
             asked.id,
             decided.map_or_else(share_heartbeat_refused, Response::ShareGroupHeartbeat),
         ));
+        subscribed
     }
 
     fn decide_share_heartbeat(
@@ -39,6 +41,7 @@ impl Groups {
         context: Context<'_>,
         asked: &Asked,
         request: &ShareGroupHeartbeatRequest,
+        subscribed: &mut Subscribed,
         fx: &mut Effects,
     ) -> Result<ShareGroupHeartbeatResponse, Reject> {
         let (name, id) = (request.group_id.detach(), request.member_id.detach());
@@ -60,9 +63,13 @@ impl Groups {
             self.remove_share_member(&name, &id, fx);
             return Ok(response);
         }
-        let changes = (updated(group.members.get(&id), asked, request))
-            .map(|member| group.changes_for(&id, member));
-        self.write_share(&name, changes.unwrap_or_default(), fx)?;
+        let mut changes = Vec::new();
+        if let Some(member) = updated(group.members.get(&id), asked, request) {
+            // These come first. A subscribed topic without a state counts as created later, and a failover can lose the last records.
+            (changes, *subscribed) = group.first_subscriptions(context, &member.topics, fx.wall);
+            changes.extend(group.changes_for(&id, member));
+        }
+        self.write_share(&name, changes, fx)?;
         let config = GroupConfig::of(&context.config.share_groups, context.image, &name);
         response.assignment =
             self.tell_assignment((context.image, &config), &name, &id, request, fx)?;

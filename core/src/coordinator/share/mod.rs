@@ -8,6 +8,7 @@ mod assignment;
 mod heartbeat;
 mod records;
 mod state;
+mod subscription;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -24,6 +25,7 @@ use records::Change;
 
 pub(crate) use heartbeat::share_heartbeat_refused;
 pub use state::StoredPartition;
+use subscription::Subscribed;
 
 /// A share group.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

@@ -6,10 +6,12 @@ use super::ShareMember;
 use crate::coordinator::records::{bytes, decode_optional, open};
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
+use crate::share::encode_progress;
 use crate::time::Wall;
 use crate::wire::generated::{
     ShareBlockKey, ShareBlockValue, ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue,
     ShareGroupMetadataKey, ShareGroupMetadataValue, SharePartitionKey, SharePartitionValue,
+    ShareProgress,
 };
 use crate::wire::{Message, Str, Uuid};
 
@@ -28,6 +30,18 @@ pub(super) enum Change {
 }
 
 impl Change {
+    /// Returns the state of a partition that no leader has loaded.
+    pub(super) fn unloaded(key: (Uuid, i32), progress: &ShareProgress) -> Self {
+        let header = SharePartitionValue {
+            leader_epoch: -1,
+            token: -1,
+            lost_loads: 0,
+            sequence: 0,
+            progress: encode_progress(progress),
+        };
+        Self::Partition(key, Some(header))
+    }
+
     pub(super) fn record(&self, group: &Str, wall: Wall) -> NewRecord {
         let group_id = group.clone();
         let (key, value) = match self.clone() {

@@ -78,21 +78,12 @@ impl ShareGroup {
             .topic_by_id(topic)
             .map_or(0, |(_, topic)| topic.partitions.len() as i32);
         let start = |number, offset| {
-            let progress = encode_progress(&ShareProgress {
+            let progress = ShareProgress {
                 start_offset: offset,
                 end_offset: offset,
                 ..ShareProgress::default()
-            });
-            Change::Partition(
-                (topic, number),
-                Some(SharePartitionValue {
-                    leader_epoch: -1,
-                    token: -1,
-                    lost_loads: 0,
-                    sequence: 0,
-                    progress,
-                }),
-            )
+            };
+            Change::unloaded((topic, number), &progress)
         };
         // Both orders stay right if a failover loses the later records.
         match self

@@ -14,6 +14,8 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+pub(crate) use others::DEAD_LETTER_TOPIC;
+
 use super::state::Image;
 use crate::config::{Config, FlushPolicy, Setting, ValueType};
 use crate::error::ErrorCode;
@@ -331,6 +333,11 @@ impl Image {
             let values = values.entry(name.clone()).or_default();
             values.push(value(name, set.clone(), source));
         }
+        // Commands find the dead letters by this, so it names only a topic that exists.
+        let dead_letters = (kind == ResourceType::Group)
+            .then(|| broker.share_groups.default_dead_letter_topic(self, name))
+            .flatten()
+            .filter(|topic| self.topics.contains_key(topic));
         for (name, _, default) in others::all(kind) {
             if let Some(default) = default {
                 let of_broker = broker.consumer_groups.group_config(name);
@@ -341,6 +348,8 @@ impl Image {
                 );
                 let of_broker = broker.share_groups.bounds(name);
                 let default = of_broker.map_or(default, |bounds| bounds.default.to_string().into());
+                let default = (dead_letters.clone().filter(|_| *name == DEAD_LETTER_TOPIC))
+                    .unwrap_or(default);
                 let name = Str::from_static(name);
                 let values = values.entry(name.clone()).or_default();
                 match self.broker_synonyms(broker, kind, &name) {

@@ -4,6 +4,8 @@ use super::ResourceType;
 use super::values::Kind::{Bool, Int, ListOf, Number, OneOf, Text};
 use super::values::{COUNT, Kind, NATURAL};
 
+pub(crate) const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+
 /// A config, how it is written, and what holds without it, if Kafka says so.
 type OtherConfig = (&'static str, Kind, Option<&'static str>);
 
@@ -18,7 +20,7 @@ const OF_GROUPS: &[OtherConfig] = &[
         Bool,
         Some("false"),
     ),
-    ("errors.deadletterqueue.topic.name", Text, Some("")),
+    (DEAD_LETTER_TOPIC, Text, Some("")),
     ("share.assignment.interval.ms", NATURAL, Some("1000")),
     ("share.assignor.offload.enable", Bool, None),
     ("share.auto.offset.reset", Text, Some("latest")),

@@ -105,7 +105,10 @@ impl Replicas {
             TimerId::Stored(leader) => self.following.send_stored(turn, table, leader),
             TimerId::Backpressure => self.following.on_backpressure_timer(turn, table),
             TimerId::Join(log, follower) => Leading::on_join_timer(turn, table, log, follower),
-            TimerId::Retention => Maintenance::on_retention_timer(turn, table),
+            TimerId::Retention => {
+                turn.evidence.skips.expire(turn.now.mono);
+                Maintenance::on_retention_timer(turn, table)
+            }
             TimerId::Producers => self.maintenance.on_producers_timer(turn, table),
             TimerId::Compaction => {
                 self.maintenance

@@ -253,6 +253,8 @@ pub struct OffsetFetchResponsePartitions {
     pub metadata: Option<Str>,
     /// Versions 8+.
     pub error_code: i16,
+    /// Versions 8+, tag 9000, ignorable. Highwater's own.
+    pub is_unused: bool,
 }
 
 impl Default for OffsetFetchResponsePartitions {
@@ -263,6 +265,7 @@ impl Default for OffsetFetchResponsePartitions {
             committed_leader_epoch: -1,
             metadata: Some(Str::default()),
             error_code: 0,
+            is_unused: false,
         }
     }
 }
@@ -271,14 +274,21 @@ impl Part for OffsetFetchResponsePartitions {
     const LEAST: usize = 20;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             partition_index: r.i32()?,
             committed_offset: r.i64()?,
             committed_leader_epoch: r.i32()?,
             metadata: r.opt_string(true)?,
             error_code: r.i16()?,
+            is_unused: false,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9000 => it.is_unused = r.bool()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -288,7 +298,12 @@ impl Part for OffsetFetchResponsePartitions {
         w.i32(self.committed_leader_epoch);
         w.opt_string(true, self.metadata.as_ref())?;
         w.error_code(self.error_code);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.is_unused {
+            let tag = w.open_tag(&tags, 9000);
+            w.bool(self.is_unused);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

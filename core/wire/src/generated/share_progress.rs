@@ -23,6 +23,10 @@ pub struct ShareProgress {
     pub redeliveries: i64,
     /// Versions 0+.
     pub dead_letters: i64,
+    /// Versions 0+, tag 0, default -1.
+    pub subscribed_at: i64,
+    /// Versions 0+, tag 1, default -1.
+    pub subscription_offset: i64,
 }
 
 impl Default for ShareProgress {
@@ -36,6 +40,8 @@ impl Default for ShareProgress {
             pending_dead_letters: 0,
             redeliveries: 0,
             dead_letters: 0,
+            subscribed_at: -1,
+            subscription_offset: -1,
         }
     }
 }
@@ -44,7 +50,7 @@ impl Part for ShareProgress {
     const LEAST: usize = 49;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             start_offset: r.i64()?,
             end_offset: r.i64()?,
             unfinished: r.i32()?,
@@ -53,8 +59,17 @@ impl Part for ShareProgress {
             pending_dead_letters: r.i32()?,
             redeliveries: r.i64()?,
             dead_letters: r.i64()?,
+            subscribed_at: -1,
+            subscription_offset: -1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.subscribed_at = r.i64()?,
+                1 => it.subscription_offset = r.i64()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -67,7 +82,17 @@ impl Part for ShareProgress {
         w.i32(self.pending_dead_letters);
         w.i64(self.redeliveries);
         w.i64(self.dead_letters);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.subscribed_at != -1 {
+            let tag = w.open_tag(&tags, 0);
+            w.i64(self.subscribed_at);
+            w.close_tag(tag)?;
+        }
+        if self.subscription_offset != -1 {
+            let tag = w.open_tag(&tags, 1);
+            w.i64(self.subscription_offset);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

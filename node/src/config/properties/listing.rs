@@ -12,7 +12,7 @@ use crate::config::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 33] = [
+const OURS: [(&str, ValueType, &str); 35] = [
     ("acks.one.waits.for.isr", ValueType::Boolean, "true"),
     (
         "auto.replica.rebalance.dead.broker.ms",
@@ -34,6 +34,12 @@ const OURS: [(&str, ValueType, &str); 33] = [
         "log.decompressed.batch.max.bytes",
         ValueType::Int,
         "134217728",
+    ),
+    ("group.share.keep.dead.letters", ValueType::Boolean, "true"),
+    (
+        "group.share.start.at.subscription",
+        ValueType::Boolean,
+        "true",
     ),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
     ("log.journal.bytes", ValueType::Int, "1073741824"),

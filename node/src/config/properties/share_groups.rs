@@ -5,7 +5,7 @@
 use highwater_core::share::{MAX_DELIVERY_LIMIT, ShareGroupSettings};
 
 use super::Pairs;
-use super::values::{POSITIVE, number};
+use super::values::{POSITIVE, boolean, number};
 use crate::config::settings::SettingsError;
 
 pub(super) fn settings(
@@ -48,6 +48,16 @@ pub(super) fn settings(
         "group.share.max.state.bytes",
         1..=i64::MAX,
         &mut to.max_state_bytes,
+    )?;
+    boolean(
+        pairs,
+        "group.share.keep.dead.letters",
+        &mut to.keeps_dead_letters,
+    )?;
+    boolean(
+        pairs,
+        "group.share.start.at.subscription",
+        &mut to.starts_at_subscription,
     )?;
     if let Some(prefix) = pairs.get("errors.deadletterqueue.topic.name.prefix") {
         to.dead_letter_prefix = prefix.trim().into();

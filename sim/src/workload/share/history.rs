@@ -55,6 +55,8 @@ pub(crate) struct History {
     /// The offset to which a partition was reset. After a reset with an unknown outcome, any record may come again, or never.
     resets: Arc<Mutex<BTreeMap<i32, Option<Offset>>>>,
     finished: Arc<AtomicU64>,
+    /// When the first subscription was confirmed, if `latest` means that time.
+    subscribed_at: Arc<OnceLock<i64>>,
 }
 
 impl Delivery {
@@ -71,6 +73,11 @@ impl History {
     /// Returns the number of confirmed accepts and rejects.
     pub(crate) fn finished(&self) -> u64 {
         self.finished.load(Ordering::Relaxed)
+    }
+
+    /// Notes a confirmed subscription, and returns true for the first.
+    pub(super) fn on_subscribed(&self) -> bool {
+        self.subscribed_at.set(clock::wall_ms()).is_ok()
     }
 
     /// Notes a reset, during which no member ran.
@@ -259,6 +266,10 @@ impl History {
     ) {
         let mut records = self.records();
         let reset = lock(&self.resets).get(&partition).copied();
+        let required = client
+            .topic
+            .contents()
+            .required(partition, plan.is_read_committed);
         let start = if let Some(start) = reset {
             start.unwrap_or(Offset::MAX)
         } else if plan.starts_at_earliest
@@ -269,15 +280,27 @@ impl History {
         {
             0
         } else {
-            records
+            // The coordinator takes a log end up to a second after the subscription, and four clocks take part.
+            let margin = 1_100 + 4 * client.world.max_skew_ms();
+            let is_later = |row: &Row| {
+                self.subscribed_at
+                    .get()
+                    .is_some_and(|at| row.timestamp > at + margin)
+            };
+            let first_later = required
+                .iter()
+                .find(|(_, row)| is_later(row))
+                .map(|(offset, _)| *offset);
+            let first_seen = records
                 .range((partition, 0)..(partition + 1, 0))
                 .next()
-                .map_or(Offset::MAX, |((_, offset), _)| *offset)
+                .map(|((_, offset), _)| *offset);
+            first_later
+                .into_iter()
+                .chain(first_seen)
+                .min()
+                .unwrap_or(Offset::MAX)
         };
-        let required = client
-            .topic
-            .contents()
-            .required(partition, plan.is_read_committed);
         for (&offset, row) in required
             .range(start.max(log_start)..)
             .filter(|(_, row)| !plan.is_routed || row.is_routed())

@@ -117,6 +117,13 @@ impl Member<'_> {
                         .flat_map(|topic| topic.partitions)
                         .collect();
                 }
+                let Shared { plan, history, .. } = self.shared;
+                let is_first =
+                    self.shared.starts_at_subscription && self.epoch > 0 && history.on_subscribed();
+                if is_first && !plan.starts_at_earliest && !plan.is_queue {
+                    // Records arrive in its partitions before their first fetch.
+                    clock::sleep(Duration::from_millis(2_500)).await;
+                }
             }
             Ok((Some(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch), _)) => {
                 self.epoch = 0

@@ -29,7 +29,8 @@ use crate::topic::{Row, TIME_HEADER};
 
 pub(crate) const GROUP: Str = Str::from_static("share");
 
-const DEAD_LETTER_TOPIC: Str = Str::from_static("dlq.queue");
+/// The broker would choose the same name.
+const DEAD_LETTER_TOPIC: Str = Str::from_static("dlq.share");
 const BACKOFF: Duration = Duration::from_millis(100);
 
 /// How long the group may go without finishing a record once the faults are over.
@@ -85,6 +86,11 @@ impl SharePlan {
         settings.delivery_count_limit.default = 3;
     }
 
+    /// Returns true if the group configures no dead letter topic, so that the broker creates one.
+    fn has_default_topic(&self) -> bool {
+        !self.copies_dead_letters && self.backoff_ms == 0
+    }
+
     fn group_configs(&self) -> [(&'static str, String); 10] {
         let choose = |is_on, on: &str, off: &str| if is_on { on } else { off }.to_owned();
         [
@@ -125,6 +131,8 @@ impl SharePlan {
 pub(crate) struct Shared {
     pub(crate) plan: SharePlan,
     pub(crate) history: History,
+    /// The brokers take `latest` for the time of the subscription.
+    pub(crate) starts_at_subscription: bool,
     /// The group has its configs. The topics are created afterwards, so a node that knows a topic knows the configs too.
     pub(crate) configured: Signal,
     /// Each running member holds it for reading, and the administrator for writing.
@@ -136,32 +144,34 @@ pub(crate) struct Shared {
 
 /// Sets the group up, and checks how each record has ended once `drain` is told.
 pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, drain: Signal) {
+    let has_default_topic = shared.plan.has_default_topic();
     for (name, value) in shared.plan.group_configs() {
-        client
-            .set_config(ResourceType::Group, &GROUP, name, &value)
-            .await;
+        if !(has_default_topic && name.starts_with("errors.")) {
+            client
+                .set_config(ResourceType::Group, &GROUP, name, &value)
+                .await;
+        }
     }
     shared.configured.tell();
-    while !matches!(client.describe(&DEAD_LETTER_TOPIC).await, Ok(Some(_))) {
-        _ = client.create(&DEAD_LETTER_TOPIC, 1, factor).await;
-        clock::sleep(BACKOFF).await;
+    if !has_default_topic {
+        create_dead_letter_topic(&mut client, factor).await;
+        // Until the topic accepts them, dead letters fail and must be kept.
+        clock::sleep(draw::ms(0..3_000)).await;
+        client
+            .set_config(
+                ResourceType::Topic,
+                &DEAD_LETTER_TOPIC,
+                "errors.deadletterqueue.group.enable",
+                "true",
+            )
+            .await;
     }
-    // Until the topic accepts them, dead letters fail and must be kept.
-    clock::sleep(draw::ms(0..3_000)).await;
-    client
-        .set_config(
-            ResourceType::Topic,
-            &DEAD_LETTER_TOPIC,
-            "errors.deadletterqueue.group.enable",
-            "true",
-        )
-        .await;
     if shared.plan.is_reset {
         reset::run(&shared, &mut client).await;
     }
     drain.told().await;
     let mut progress = (0, clock::mono());
-    while check_drained(&shared, &mut client).await.is_none() {
+    while check_drained(&shared, &mut client, factor).await.is_none() {
         if shared.history.finished() > progress.0 {
             let finished =
                 u32::try_from(shared.history.finished() - progress.0).unwrap_or(u32::MAX);
@@ -183,9 +193,20 @@ pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, d
     shared.done.tell();
 }
 
+async fn create_dead_letter_topic(client: &mut Client, factor: i16) {
+    while !matches!(client.describe(&DEAD_LETTER_TOPIC).await, Ok(Some(_))) {
+        _ = client.create(&DEAD_LETTER_TOPIC, 1, factor).await;
+        clock::sleep(BACKOFF).await;
+    }
+}
+
 /// Checks how the records have ended. Returns `None` if the group still has a lag, or a request fails.
-async fn check_drained(shared: &Shared, client: &mut Client) -> Option<()> {
+async fn check_drained(shared: &Shared, client: &mut Client, factor: i16) -> Option<()> {
     is_drained(client).await.then_some(())?;
+    if shared.plan.has_default_topic() {
+        // The group may have had no dead letter. Only the controller knows for certain that the topic is missing.
+        create_dead_letter_topic(client, factor).await;
+    }
     read_dead_letters(shared, client).await?;
     for partition in 0..client.topic.partition_count() {
         let start = client.start(partition).await.ok()?.ok()?;
