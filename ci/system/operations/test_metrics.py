@@ -12,9 +12,11 @@ import pytest
 from confluent_kafka import TopicPartition
 from support import wire
 from support.cache import debian_program
+from support.cli import Cli
 from support.cluster import Cluster
 from support.node import HOST, Node, eventually, steady_port
 from support.run import ROOT
+from system.operations.recovery import health
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 
@@ -91,6 +93,19 @@ def test_lag_is_right_as_soon_as_an_offset_is_committed(seen, topic):
     node.start()
     assert door.value("highwater_group_lag", group=group) == 4
     assert door.value("highwater_group_lag_seconds", group=group) >= 3600
+
+
+def test_a_group_with_deleted_unread_records_fails_health_until_it_is_reset(seen, topic):
+    node, door = seen
+    kafka.produce(node, topic, ["record"] * 9)
+    commit(node, "paused", topic, 2)
+    cli = Cli(node.binary, node.data.parent, node.address)
+    assert door.value("highwater_group_deleted_records") is None
+    cli.run(f"topics delete-records {topic} --partition 0 --before 7")
+    assert door.value("highwater_group_deleted_records", group="paused") == 5
+    assert "groups before the log start" in health(node)
+    cli.run(f"groups reset paused --topic {topic}:0 --to start")
+    assert (door.value("highwater_group_deleted_records"), health(node)) == (None, "")
 
 
 @pytest.mark.parametrize("replicas", [1, 3])
