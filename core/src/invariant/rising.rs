@@ -54,7 +54,7 @@ impl Reached {
     fn has_fallen(&self, before: Self, partition: &Partition) -> bool {
         // Who does not wait for the disk may lose what was committed.
         let keeps = partition.log().is_some() && partition.settings.flush == FlushPolicy::Sync;
-        // A follower that copies a compacted log again has given up committed records.
+        // A follower that copies a compacted log again has truncated committed records.
         let keeps = keeps && !partition.is_starting_copy();
         let less = self.hw < before.hw || self.start < before.start;
         self.epoch < before.epoch || (keeps && less)
