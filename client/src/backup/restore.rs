@@ -287,11 +287,10 @@ async fn create_mirrors(
             *own = chosen.min_isr.to_string();
         }
         capacity.configure(chosen, &mut configs);
-        by_replicas.entry(chosen.replicas).or_default().push((
-            name.clone(),
-            topic.partitions.len(),
-            configs,
-        ));
+        by_replicas
+            .entry(capacity.factor(chosen, overrides))
+            .or_default()
+            .push((name.clone(), topic.partitions.len(), configs));
     }
     for (replicas, topics) in by_replicas {
         cluster

@@ -75,6 +75,14 @@ impl Capacity {
         }
     }
 
+    /// Returns the factor for CreateTopics. A topic that takes the default gets more replicas as brokers join.
+    pub fn factor(&self, chosen: Durability, overrides: Overrides) -> i16 {
+        match overrides.replicas.is_none() && chosen.replicas == self.default.replicas {
+            true => -1,
+            false => chosen.replicas,
+        }
+    }
+
     /// Adds `min.insync.replicas` to a new topic's configs, unless it is the default.
     pub fn configure(&self, chosen: Durability, configs: &mut Configs) {
         if chosen.min_isr != self.default.min_isr {
@@ -187,6 +195,31 @@ mod tests {
             let chosen = capacity.choose(Some(of(source)), Overrides { replicas, min_isr });
             assert_eq!(chosen, of(expected), "{source:?} to {capacity:?}");
             assert_eq!(chosen.reduction_from(of(source)).is_some(), is_reduced);
+        }
+    }
+
+    #[test]
+    fn a_copy_follows_the_default_unless_it_needs_another_count() {
+        let of = |replicas| Durability {
+            replicas,
+            min_isr: 1,
+        };
+        for (source, default, brokers, replicas, expected) in [
+            (3, 1, 1, None, -1),
+            (1, 3, 3, None, -1),
+            (5, 3, 5, None, 5),
+            (3, 1, 1, Some(1), 1),
+        ] {
+            let capacity = Capacity {
+                brokers,
+                default: of(default),
+            };
+            let overrides = Overrides {
+                replicas,
+                min_isr: None,
+            };
+            let chosen = capacity.choose(Some(of(source)), overrides);
+            assert_eq!(capacity.factor(chosen, overrides), expected);
         }
     }
 }

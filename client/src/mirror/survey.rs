@@ -197,7 +197,7 @@ impl Mirror {
                 );
                 let partitions = self.source.partition_count(&name);
                 by_replicas
-                    .entry(chosen.replicas)
+                    .entry(capacity.factor(chosen, self.options.durability))
                     .or_default()
                     .push((name, partitions, configs));
             }
