@@ -18,6 +18,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How often progress is printed if stderr is not a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The controller adds default replicas in batches, and starts each after a heartbeat of every broker, which takes 100 ms by default.
+const BATCH_GAP: Duration = Duration::from_secs(1);
+
 const BAR_WIDTH: usize = 20;
 
 #[derive(Args, Debug)]
@@ -101,12 +104,13 @@ pub(super) async fn wait(client: &mut Client, orders: &[Order]) -> Result<(), Fa
         let mut moves = list(client, &topics).await?;
         stalls.explain(&mut moves, began.elapsed());
         if moves.is_empty() {
-            let Some((topic, number, _)) = orders.iter().find(|order| !is_done(&topics, order))
-            else {
+            let undone = orders.iter().find(|order| !is_done(&topics, order));
+            if undone.is_none() && (!orders.is_empty() || idle_since.elapsed() >= BATCH_GAP) {
                 break;
-            };
+            }
             // The broker's metadata can lag behind the controller's for a moment.
-            if idle_since.elapsed() > LOG_INTERVAL {
+            if let Some((topic, number, _)) = undone.filter(|_| idle_since.elapsed() > LOG_INTERVAL)
+            {
                 return Err(Failure::Said(format!(
                     "{topic}-{number} did not get its planned replicas: its reassignment was cancelled or changed"
                 )));
