@@ -266,6 +266,8 @@ pub struct ShareSeen {
     pub at: OffsetSeen,
     /// The counters of the partition leader's last write.
     pub progress: ShareProgress,
+    /// Whether the group has lately become empty, in a topic with a retention.
+    pub is_paused: bool,
     pub(crate) topic_id: Uuid,
 }
 

@@ -633,10 +633,10 @@ tests:
       - series: 'highwater_findings{job="highwater",instance="a",kind="skipped_records"}'
         values: 0x9 1x50
     alert_rule_test:
-      - {alertname: HighwaterGroupBeforeLogStart, eval_time: 9m}
+      - {alertname: HighwaterGroupBeforeLogStart, eval_time: 11m}
       - {alertname: HighwaterSkippedRecords, eval_time: 9m}
       - alertname: HighwaterGroupBeforeLogStart
-        eval_time: 11m
+        eval_time: 13m
         exp_alerts:
           - exp_labels: {job: "highwater", group: "billing", topic: "orders", severity: "warning"}
             exp_annotations:

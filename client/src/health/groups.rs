@@ -100,15 +100,14 @@ pub(super) async fn find(
 ) -> (Vec<Finding>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
-    let (mut has_all_brokers, mut with_epochs, mut found) = (true, Vec::new(), Vec::new());
+    let (mut has_all_brokers, mut with_epochs, mut in_use) = (true, Vec::new(), Vec::new());
     // The log starts are read before them, because Kafka Streams deletes records as soon as it has committed them.
     let starts = offsets(client, brokers, topics, When::Start).await;
     for &broker in brokers {
         let on_group = |group: &OffsetFetchResponseGroup| {
             EpochCommit::add_all(group, &mut with_epochs);
-            found.extend(before_log_start(group, &starts));
         };
-        match committed_on(client, broker, &mut unchecked, on_group).await {
+        match committed_on(client, broker, &mut unchecked, &mut in_use, on_group).await {
             Ok(offsets) => committed.extend(offsets),
             Err(error) => {
                 has_all_brokers = false;
@@ -136,6 +135,11 @@ pub(super) async fn find(
     let topics = Vec::from_iter(topics.cloned());
     // After a failure, the groups of that broker's partitions count as unchecked.
     let ends = offsets(client, brokers, &topics, When::End).await;
+    let mut found = Vec::from_iter(
+        in_use
+            .iter()
+            .filter_map(|it| it.before_log_start(&starts, &ends)),
+    );
     let counts = BTreeMap::from_iter(
         topics
             .iter()
@@ -186,22 +190,33 @@ pub(super) async fn find(
     (found, has_all_brokers && unchecked.is_empty())
 }
 
-fn before_log_start(group: &OffsetFetchResponseGroup, starts: &Committed) -> Vec<Finding> {
-    let rows = (group.topics.iter()).flat_map(|topic| {
-        topic
-            .partitions
-            .iter()
-            .map(|row| (topic.name.as_str(), row))
-    });
-    let in_use = rows.filter(|(_, row)| row.error_code == 0 && !row.is_unused);
-    let findings = in_use.filter_map(|(topic, row)| {
-        let (partition, offset) = (row.partition_index, row.committed_offset);
-        let start = *starts.get(topic)?.get(&partition)?;
-        let subject = || format!("{}:{topic}-{partition}", group.group_id);
-        (deleted_unread(offset, start) > 0)
-            .then(|| Finding::new(Kind::GroupBeforeStart, subject()).at(offset..start))
-    });
-    findings.collect()
+/// The next offset of a group that is in use.
+struct Position {
+    group: String,
+    topic: String,
+    partition: i32,
+    offset: Offset,
+    has_members: bool,
+}
+
+impl Position {
+    fn before_log_start(&self, starts: &Committed, ends: &Committed) -> Option<Finding> {
+        let Self {
+            group,
+            topic,
+            partition,
+            offset,
+            has_members,
+        } = self;
+        let of = |offsets: &Committed| offsets.get(topic)?.get(partition).copied();
+        let start = of(starts).filter(|start| deleted_unread(*offset, *start) > 0)?;
+        // A running group that has read everything looks the same if the log ended in markers or aborted records.
+        let kind = match *has_members && of(ends) == Some(start) {
+            true => Kind::SkippedRecords,
+            false => Kind::GroupBeforeStart,
+        };
+        Some(Finding::new(kind, format!("{group}:{topic}-{partition}")).at(*offset..start))
+    }
 }
 
 /// Returns for each commit how its epoch differs from the log's, if it does. The outer `None` is a failure.
@@ -263,7 +278,8 @@ async fn committed_on(
     client: &mut Client,
     broker: i32,
     unchecked: &mut BTreeSet<String>,
-    on_group: impl FnMut(&OffsetFetchResponseGroup),
+    in_use: &mut Vec<Position>,
+    mut on_group: impl FnMut(&OffsetFetchResponseGroup),
 ) -> Result<BTreeMap<String, Committed>, Error> {
     let listed = groups::on_broker(client, broker).await?;
     let names = |is_share: bool| {
@@ -271,12 +287,42 @@ async fn committed_on(
             .filter(|group| group.group_type.eq_ignore_ascii_case("share") == is_share);
         Vec::from_iter(chosen.map(|group| group.group_id.as_str()))
     };
+    let running = listed.iter().filter(|it| it.group_state != "Empty");
+    let running = BTreeSet::from_iter(running.map(|it| it.group_id.as_str()));
+    let mut add = |group: &str, topic: &str, partition, offset| {
+        in_use.push(Position {
+            group: group.to_owned(),
+            topic: topic.to_owned(),
+            partition,
+            offset,
+            has_members: running.contains(group),
+        });
+    };
+    let on_group = |group: &OffsetFetchResponseGroup| {
+        on_group(group);
+        for topic in &group.topics {
+            for row in (topic.partitions.iter()).filter(|row| row.error_code == 0 && !row.is_unused)
+            {
+                add(
+                    &group.group_id,
+                    &topic.name,
+                    row.partition_index,
+                    row.committed_offset,
+                );
+            }
+        }
+    };
     let mut committed = client
         .committed_with_rows(broker, &names(false), on_group)
         .await?;
     for (group, offsets) in groups::share_offsets(client, broker, &names(true)).await? {
         if offsets.values().flatten().any(|one| one.error_code != 0) {
             continue;
+        }
+        for (topic, rows) in &offsets {
+            for row in rows.iter().filter(|row| row.is_paused) {
+                add(&group, topic, row.partition_index, row.start_offset);
+            }
         }
         let topics = offsets.into_iter().map(|(topic, rows)| {
             let rows = rows.iter().map(|one| {

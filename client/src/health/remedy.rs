@@ -51,7 +51,10 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
             vec![format!("highwater groups reset --topic {topic}:{partition} --to {to} {}    # {condition}", positional(&group))]
         }
         Kind::GroupBeforeStart => vec![format!("highwater groups reset --topic {topic}:{partition} --to start {}    # stop its consumers first; or delete the group", positional(&quoted(before_colon)))],
-        Kind::SkippedRecords => vec![format!("highwater configs show topic {topic} --all    # raise retention.ms or retention.bytes; the broker's log has the count")],
+        Kind::SkippedRecords => vec![
+            format!("highwater configs show topic {topic} --all    # raise retention.ms or retention.bytes"),
+            format!("highwater groups reset --topic {topic}:{partition} --to start {}    # if it has skipped the remaining records too; stop its consumers first", positional(&quoted(before_colon))),
+        ],
         Kind::StaleGroupEpoch => vec![format!("highwater groups lag {}", positional(&quoted(before_colon)))],
         Kind::RolledBackProducer => vec![format!("highwater transactions fence {}    # aborts its open transaction, so save those records first", positional(&label))],
         Kind::HangingTransaction => vec![format!("highwater transactions abort --topic {topic} --partition {partition} --start-offset {after_colon}    # after a restore, save its records first")],

@@ -117,7 +117,7 @@ impl Groups {
     }
 }
 
-fn unused_since(config: &Config, now: Wall) -> Wall {
+pub(super) fn unused_since(config: &Config, now: Wall) -> Wall {
     Wall(now.0.saturating_sub(config.offsets_retention_ms))
 }
 

@@ -10,7 +10,6 @@ use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::handlers::share_groups::{check_group, message_of};
 use crate::ids::ReqId;
-use crate::image::Image;
 use crate::protocol::{Asked, Response, by_topic};
 use crate::replica::ReplicaTable;
 use crate::turn::{Call, Describing, LagRow, Parked, Turn};
@@ -56,9 +55,7 @@ pub(crate) fn describe_share_group_offsets(
                 .map_err(|code| Reject::new(code, ""))
         });
         match found {
-            Ok(coordinator) => {
-                row.topics = describing.topics(turn.image, &coordinator.state, group)
-            }
+            Ok(coordinator) => row.topics = describing.topics(turn, &coordinator.state, group),
             Err(reject) => {
                 (row.error_code, row.error_message) = (reject.code.code(), message_of(reject))
             }
@@ -129,10 +126,11 @@ impl Describing {
     /// Describes the next group. As in Kafka, a group or a partition that does not exist has no offsets, and is no error.
     fn topics(
         &mut self,
-        image: &Image,
+        turn: &Turn<'_>,
         groups: &Groups,
         asked: &DescribeShareGroupOffsetsRequestGroup,
     ) -> Vec<DescribedTopic> {
+        let image = turn.image;
         let group = groups.share_groups.get(&asked.group_id);
         let stored = group.map(|group| &group.partitions);
         let wanted: Vec<(Str, Vec<i32>)> = match &asked.topics {
@@ -150,10 +148,11 @@ impl Describing {
         };
         let topics = once(wanted, |(name, _)| name.clone()).enumerate().map(
             |(topic_at, (topic_name, numbers))| {
-                let topic_id = image
-                    .topics
-                    .get(&topic_name)
-                    .map_or(Uuid::ZERO, |topic| topic.id);
+                let topic = image.topics.get(&topic_name);
+                let topic_id = topic.map_or(Uuid::ZERO, |topic| topic.id);
+                let is_paused = group.zip(topic).is_some_and(|(group, topic)| {
+                    group.is_paused_in(topic, image, turn.config, turn.now.wall)
+                });
                 let rows = once(numbers, |number| *number)
                     .enumerate()
                     .map(|(row_at, number)| {
@@ -196,7 +195,7 @@ impl Describing {
                             .entry((topic_name.clone(), number))
                             .or_default()
                             .push(LagRow { place, progress });
-                        row
+                        DescribedPartition { is_paused, ..row }
                     });
                 DescribedTopic {
                     partitions: rows.collect(),
@@ -398,6 +397,7 @@ pub(crate) fn delete_share_group_offsets(
                 row
             }));
             let deleted = BTreeSet::from_iter(responses.iter().map(|row| row.topic_id));
+            groups.end_subscriptions(image, name, &deleted, fx);
             groups.delete_share_state(name, |topic| deleted.contains(topic), fx);
             Ok(Response::DeleteShareGroupOffsets(
                 DeleteShareGroupOffsetsResponse {

@@ -305,7 +305,12 @@ impl Node {
 }
 
 /// Returns at most `max` partitions of the share groups that a node coordinates, from the one behind `after` on.
-pub fn share_offsets(node: &Node, after: Option<&ShareSeen>, max: usize) -> Vec<ShareSeen> {
+pub fn share_offsets(
+    node: &Node,
+    now: Wall,
+    after: Option<&ShareSeen>,
+    max: usize,
+) -> Vec<ShareSeen> {
     let (image, replicas) = (node.image(), node.replicas().table());
     let first = after.map_or(LogId(0), |after| after.at.coordinator);
     let groups = node
@@ -338,6 +343,12 @@ pub fn share_offsets(node: &Node, after: Option<&ShareSeen>, max: usize) -> Vec<
                 Some(ShareSeen {
                     at,
                     progress,
+                    is_paused: group.is_paused_in(
+                        image.topic_by_id(topic_id)?.1,
+                        image,
+                        &node.config,
+                        now,
+                    ),
                     topic_id,
                 })
             },

@@ -73,6 +73,11 @@ pub(super) fn min_insync_replicas(
 }
 
 impl Settings {
+    /// Returns true if records are deleted by their age or by the size of the log.
+    pub(crate) fn has_retention(&self) -> bool {
+        self.retention_ms.is_some() || self.retention_bytes.is_some()
+    }
+
     /// What holds for `topic` on the broker with this configuration.
     pub(crate) fn of(topic: &Topic, image: &Image, config: &Config) -> Self {
         let text = |name: &str| image.dynamic(config.broker, &topic.configs, name);

@@ -251,8 +251,7 @@ impl SharePartition {
         if self.trimming.is_none() && records > 0 {
             probe!(ShareRecordsDeleted);
             // A queue has no retention, so this was a purge.
-            let settings = &replica.settings;
-            if settings.retention_ms.is_some() || settings.retention_bytes.is_some() {
+            if replica.settings.has_retention() {
                 (cx.turn.evidence.skips).add(group, &replica.folder(), cx.turn.now.mono);
             }
             cx.turn.notice(Notice::ShareRecordsDeleted {

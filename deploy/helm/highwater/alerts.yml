@@ -362,6 +362,8 @@ groups:
 
       - alert: HighwaterGroupBeforeLogStart
         expr: sum by (job, group, topic) (highwater_group_deleted_records) > 0
+        # Kafka Streams can commit and delete records within one scrape.
+        for: 2m
         labels:
           severity: warning
         annotations:

@@ -32,6 +32,8 @@ pub(super) struct Lag {
     pub(super) seconds: Option<f64>,
     /// Set for a share group, whose `records` leave out those that it has finished.
     pub(super) share: Option<ShareProgress>,
+    /// Set for a share group that has lately become empty, so that no leader reports its deleted records.
+    pub(super) is_paused: bool,
 }
 
 impl View {
@@ -58,8 +60,9 @@ impl View {
         let mut after = None;
         while lags.len() < most {
             let piece = PIECE.min(most - lags.len());
+            let now = highwater_core::Wall(clock::wall_ms());
             let seen = self
-                .look(move |node| share_offsets(node, after.as_ref(), piece))
+                .look(move |node| share_offsets(node, now, after.as_ref(), piece))
                 .await?;
             after = seen.last().cloned();
             if after.is_none() {
@@ -67,6 +70,7 @@ impl View {
             }
             let mut seen = Vec::from_iter(seen.into_iter().map(|one| Lag {
                 share: Some(one.progress),
+                is_paused: one.is_paused,
                 ..behind(one.at)
             }));
             self.date(&mut seen).await?;
@@ -207,5 +211,6 @@ fn behind(at: OffsetSeen) -> Lag {
         at,
         has_commit: true,
         share: None,
+        is_paused: false,
     }
 }

@@ -417,9 +417,9 @@ impl Page {
         let help = "Offsets from the group's committed offset, or the log start if that is later or there is no commit, to the high watermark.";
         let records = rows().filter_map(|(of, lag)| Some((of, lag.records?)));
         gauges(to, "highwater_group_lag", help, records)?;
-        let help = "Offsets that were deleted before the consumer group had read them. It is absent if there are none.";
+        let help = "Offsets that were deleted before the group had read them. It is absent if there are none.";
         let deleted = rows()
-            .filter(|(_, lag)| lag.has_commit && lag.share.is_none())
+            .filter(|(_, lag)| lag.has_commit && (lag.share.is_none() || lag.is_paused))
             .filter_map(|(of, lag)| {
                 let count =
                     highwater_core::finding::deleted_unread(lag.at.committed, lag.at.log_start?);

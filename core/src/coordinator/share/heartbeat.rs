@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::records::Change;
-use super::{ShareGroup, ShareMember, Subscribed, Told};
+use super::{LastMember, ShareGroup, ShareMember, Subscribed, Told};
 use crate::coordinator::modern::check_group_exists;
 use crate::coordinator::{Context, Effects, Groups};
 use crate::error::{ErrorCode, Reject};
@@ -142,10 +142,18 @@ impl Groups {
             .filter(|group| group.members.contains_key(id))
         {
             fx.disarm(session_timer(fx.log, name, id));
+            let last = match group.members.len() {
+                1 => LastMember {
+                    left_at: fx.wall.0,
+                    topics: group.members[id].topics.clone(),
+                },
+                _ => LastMember::default(),
+            };
+            let epoch = Change::Epoch(Some((group.epoch.saturating_add(1), last)));
             // These records are smaller than those that the member joined with.
             _ = self.write_share(
                 name,
-                Vec::from([group.next_epoch(), Change::Member(id.clone(), None)]),
+                Vec::from([epoch, Change::Member(id.clone(), None)]),
                 fx,
             );
         }
@@ -221,7 +229,7 @@ impl ShareGroup {
     }
 
     pub(super) fn next_epoch(&self) -> Change {
-        Change::Epoch(Some(self.epoch.saturating_add(1)))
+        Change::Epoch(Some((self.epoch.saturating_add(1), LastMember::default())))
     }
 }
 

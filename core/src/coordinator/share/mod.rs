@@ -16,10 +16,15 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use super::expiry::unused_since;
 use super::{Effects, Groups};
+use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::MetaIndex;
+use crate::image::{Image, Topic};
 use crate::records::read::StoredRecord;
+use crate::replica::Settings;
+use crate::time::Wall;
 use crate::wire::{Str, Uuid};
 use records::Change;
 
@@ -40,6 +45,14 @@ pub struct ShareGroup {
     told: BTreeMap<Str, Told>,
     /// The ids of each topic's subscribers, in order.
     subscribers: BTreeMap<Str, Vec<Str>>,
+    last_member: LastMember,
+}
+
+/// What an empty group keeps of its last member, so that its subscription lasts while the workers are stopped.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct LastMember {
+    left_at: i64,
+    topics: BTreeSet<Str>,
 }
 
 /// A member of a share group.
@@ -72,6 +85,21 @@ impl ShareGroup {
         }
     }
 
+    /// Returns true if the group has lately become empty, and the topic's retention can delete the records that wait for it.
+    ///
+    /// The leaders report the deletions of a running group. A queue has no retention, so only a purge deletes its jobs.
+    pub(crate) fn is_paused_in(
+        &self,
+        topic: &Topic,
+        image: &Image,
+        config: &Config,
+        now: Wall,
+    ) -> bool {
+        self.members.is_empty()
+            && self.last_member.left_at > unused_since(config, now).0.max(0)
+            && Settings::of(topic, image, config).has_retention()
+    }
+
     /// Returns the epoch that a member was last told.
     pub(crate) fn member_epoch(&self, member: &Str) -> i32 {
         self.told.get(member).map_or(self.epoch, |told| told.epoch)
@@ -83,13 +111,22 @@ impl ShareGroup {
     }
 
     fn is_stored_as(&self, other: &Self) -> bool {
-        (self.epoch, &self.members, &self.partitions)
-            == (other.epoch, &other.members, &other.partitions)
+        (
+            self.epoch,
+            &self.members,
+            &self.partitions,
+            &self.last_member,
+        ) == (
+            other.epoch,
+            &other.members,
+            &other.partitions,
+            &other.last_member,
+        )
     }
 
     fn apply(&mut self, change: Change) {
         match change {
-            Change::Epoch(epoch) => self.epoch = epoch.unwrap_or(0),
+            Change::Epoch(epoch) => (self.epoch, self.last_member) = epoch.unwrap_or_default(),
             Change::Member(id, Some(member)) => {
                 self.subscribe(&id, &member.topics);
                 self.members.insert(id, member);

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::ShareMember;
+use super::{LastMember, ShareMember};
 use crate::coordinator::records::{bytes, decode_optional, open};
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
@@ -23,7 +23,7 @@ const BLOCK: i16 = 9001;
 /// One record of a group. `None` is a tombstone.
 #[derive(Clone, Debug)]
 pub(super) enum Change {
-    Epoch(Option<i32>),
+    Epoch(Option<(i32, LastMember)>),
     Member(Str, Option<ShareMember>),
     Partition((Uuid, i32), Option<SharePartitionValue>),
     Block((Uuid, i32), i64, Option<Bytes>),
@@ -46,12 +46,14 @@ impl Change {
         let group_id = group.clone();
         let (key, value) = match self.clone() {
             Self::Epoch(epoch) => {
-                let value = epoch.map(|epoch| {
+                let value = epoch.map(|(epoch, last)| {
                     bytes(
                         0,
                         &ShareGroupMetadataValue {
                             epoch,
                             metadata_hash: 0,
+                            emptied_at: last.left_at,
+                            last_topics: last.topics.into_iter().collect(),
                         },
                         0,
                     )
@@ -123,7 +125,11 @@ impl Change {
                 (
                     key.group_id,
                     Self::Epoch(decode_optional(value, |value: ShareGroupMetadataValue| {
-                        value.epoch
+                        let last = LastMember {
+                            left_at: value.emptied_at,
+                            topics: value.last_topics.iter().map(Str::detach).collect(),
+                        };
+                        (value.epoch, last)
                     })?),
                 )
             }

@@ -74,7 +74,7 @@ impl ShareGroup {
             let (id, progress) = (topic.id, &progress);
             (0..topic.partitions.len() as i32).map(move |it| Change::unloaded((id, it), progress))
         };
-        (self.subscribers.keys())
+        (self.subscribers.keys().chain(&self.last_member.topics))
             .filter_map(|name| image.topics.get(name))
             .filter(|topic| !self.has_state_in(topic.id))
             .flat_map(|topic| all_of(topic))
@@ -97,6 +97,30 @@ impl Groups {
         for (name, changes) in Vec::from_iter(changes.filter(|(_, it)| !it.is_empty())) {
             // These records are smaller than those that the members joined with.
             _ = self.write_share(&name, changes, fx);
+        }
+    }
+
+    /// Ends an empty group's subscription to the topics whose state an administrator deletes. They would otherwise count as created later.
+    pub(crate) fn end_subscriptions(
+        &mut self,
+        image: &Image,
+        name: &Str,
+        topics: &BTreeSet<Uuid>,
+        fx: &mut Effects,
+    ) {
+        let Some(group) = self.share_groups.get(name) else {
+            return;
+        };
+        let mut last = group.last_member.clone();
+        for topic in topics.iter().filter_map(|id| image.names.get(id)) {
+            last.topics.remove(topic);
+        }
+        if last != group.last_member {
+            _ = self.write_share(
+                name,
+                Vec::from([Change::Epoch(Some((group.epoch, last)))]),
+                fx,
+            );
         }
     }
 

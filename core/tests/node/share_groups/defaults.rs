@@ -4,6 +4,8 @@ use highwater_core::Notice;
 use highwater_core::finding::Kind;
 use highwater_core::records::check_stored;
 use highwater_core::records::read::Records;
+use highwater_core::wire::generated::DeleteShareGroupOffsetsRequest;
+use highwater_core::wire::generated::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
 
 use super::*;
 use crate::alone::{delete, delete_below};
@@ -111,6 +113,56 @@ fn a_later_topic_starts_at_its_first_offset_although_the_member_has_left() {
         produce_plain(alone, 1);
         assert_eq!(Member::join(alone, "b").fetch(alone), [(0, 1)]);
     }
+}
+
+#[test]
+fn a_topic_that_is_created_while_the_group_is_empty_starts_at_its_first_offset() {
+    for is_deleted_first in [true, false] {
+        let alone = &mut node(&LATEST);
+        if is_deleted_first {
+            alone.ask(5, delete("t"));
+        }
+        Member::join(alone, "a");
+        heartbeat(alone, "a", -1);
+        alone.ask(5, delete("t"));
+        alone.elect("__consumer_offsets", -1);
+        alone.elect("__consumer_offsets", 1);
+        alone.create_topic("t", 1, 1);
+        produce_plain(alone, 1);
+        assert_eq!(Member::join(alone, "b").fetch(alone), [(0, 1)]);
+    }
+}
+
+#[test]
+fn deleting_a_groups_offsets_ends_its_subscription() {
+    let alone = &mut node(&LATEST);
+    produce_plain(alone, 1);
+    Member::join(alone, "a");
+    heartbeat(alone, "a", -1);
+    let request = DeleteShareGroupOffsetsRequest {
+        group_id: GROUP,
+        topics: vec![DeleteShareGroupOffsetsRequestTopic {
+            topic_name: "t".into(),
+        }],
+    };
+    call!(alone, DeleteShareGroupOffsets, 0, request);
+    alone.create_topic("other", 1, 1);
+    let mut b = Member::join(alone, "b");
+    produce_plain(alone, 1);
+    assert_eq!(b.fetch(alone), [(1, 1)]);
+}
+
+#[test]
+fn a_group_is_paused_for_a_week_after_its_last_member() {
+    let alone = &mut node(&LATEST);
+    let mut a = Member::join(alone, "a");
+    produce_plain(alone, 1);
+    a.fetch(alone);
+    assert!(!described(alone).is_paused);
+    heartbeat(alone, "a", -1);
+    assert!(described(alone).is_paused);
+    alone.now.wall.0 += 8 * 86_400_000;
+    assert!(!described(alone).is_paused);
 }
 
 #[test]

@@ -132,6 +132,8 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub dead_letters: i64,
     /// Versions 1+, tag 9006, default -1, ignorable. Highwater's own.
     pub read_beyond_end_to: i64,
+    /// Versions 1+, tag 9007, ignorable. Highwater's own.
+    pub is_paused: bool,
 }
 
 impl Default for DescribeShareGroupOffsetsResponsePartition {
@@ -149,6 +151,7 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
             redeliveries: -1,
             dead_letters: -1,
             read_beyond_end_to: -1,
+            is_paused: false,
         }
     }
 }
@@ -170,6 +173,7 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
             redeliveries: -1,
             dead_letters: -1,
             read_beyond_end_to: -1,
+            is_paused: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -180,6 +184,7 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
                 9004 if v >= 1 => it.redeliveries = r.i64()?,
                 9005 if v >= 1 => it.dead_letters = r.i64()?,
                 9006 if v >= 1 => it.read_beyond_end_to = r.i64()?,
+                9007 if v >= 1 => it.is_paused = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -224,6 +229,11 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
         if v >= 1 && self.read_beyond_end_to != -1 {
             let tag = w.open_tag(&tags, 9006);
             w.i64(self.read_beyond_end_to);
+            w.close_tag(tag)?;
+        }
+        if v >= 1 && self.is_paused {
+            let tag = w.open_tag(&tags, 9007);
+            w.bool(self.is_paused);
             w.close_tag(tag)?;
         }
         Ok(())
