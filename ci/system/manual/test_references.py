@@ -14,6 +14,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from support import protocol, wire
 from support.apis import KEYS, OWN_KEYS
+from support.cli import Cli
 from support.node import HOST, eventually, steady_port
 from system.clients import librdkafka as kafka
 
@@ -158,11 +159,12 @@ def test_the_configuration_reference_is_current(node, topic):
 def test_the_metric_reference_is_current(node, settings, topic):
     # A metric shows its labels only once it has a sample.
     kafka.create(node, topic, remote_storage_enable="true")
-    kafka.produce(node, topic, ["x"])
-    kafka.consume(node, topic, 1)
+    kafka.produce(node, topic, ["x"] * 9)
+    kafka.consume(node, topic, 9)
     group = kafka.consumer(node, group_id="g")
     kafka.commit(group, [TopicPartition(topic, 0, 0)])
     group.close()
+    Cli(node.binary, node.data.parent, node.address).run(f"topics delete-records {topic} --partition 0 --before 7")
     with protocol.Connection(node.port) as connection:
         offsets = [{"topic_name": topic, "partitions": [{}]}]
         eventually("a share group", lambda: not connection.call("AlterShareGroupOffsets", group_id="s", topics=offsets)["error_code"])
