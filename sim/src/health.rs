@@ -192,7 +192,7 @@ fn may_have_deleted(world: &World, found: &Found) -> bool {
     let topic = world.topics.iter().find(|topic| *topic.name == *name);
     let max_start =
         (topic.zip(number.parse().ok())).map(|(it, number)| it.contents().max_start(number));
-    max_start >= found.offsets.as_ref().map(|offsets| offsets.end)
+    max_start.or_else(|| world.requested_start(name)) >= found.offsets.as_ref().map(|it| it.end)
 }
 
 /// Takes `GROUP:TOPIC-PARTITION`. The group admin, and the workloads that name a group after its topic, commit numbers of their own.

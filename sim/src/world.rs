@@ -111,6 +111,8 @@ struct State {
     /// Producers that have written, or will, to see whether that is possible.
     probes: u64,
     trims: u64,
+    /// By the name of a recreated topic: the greatest offset in a DeleteRecords request, in any incarnation.
+    requested_starts: BTreeMap<String, i64>,
     /// Grows with everything that comes to an end.
     progress: u64,
 }
@@ -456,6 +458,18 @@ impl World {
     /// A topic was deleted, and is to be created again under its name.
     pub(crate) fn reborn(&self) {
         self.state().reborn += 1;
+    }
+
+    /// The owner of a recreated topic is about to delete the records below an offset.
+    pub(crate) fn on_delete_records(&self, topic: &str, below: i64) {
+        let mut state = self.state();
+        let start = state.requested_starts.entry(topic.into()).or_default();
+        *start = below.max(*start);
+    }
+
+    /// Returns the offset below which a recreated topic's records may have been deleted.
+    pub(crate) fn requested_start(&self, topic: &str) -> Option<i64> {
+        self.state().requested_starts.get(topic).copied()
     }
 
     /// Records were deleted.

@@ -333,6 +333,7 @@ impl Owner {
         let known = self.late;
         self.late = known.max(below);
         let (topic, partition) = (self.topic.clone(), at as i32);
+        self.client.world.on_delete_records(&topic, below);
         let asked = self.client.delete_below(&leader, &topic, partition, below);
         let (code, start) = asked.await?;
         self.late = known;
