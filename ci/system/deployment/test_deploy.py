@@ -270,6 +270,9 @@ def test_a_node_exports_the_series_that_the_alerts_use(binary, nodes, tmp_path):
     node = nodes(arguments=["--metrics", f"{HOST}:{port}"])
     run(binary, "produce", "orders", "-b", node.address, input="hello\n")
     run(binary, "consume", "orders", "--group", "billing", "-b", node.address)
+    # One series exists only while a group has lost unread records.
+    run(binary, "produce", "orders", "-b", node.address, input="unread\n" * 9)
+    run(binary, "topics", "delete-records", "orders", "--partition", "0", "--before", "7", "-b", node.address)
     (group,) = documents("prometheus/alerts.yml")[0]["groups"]
     used = {series for rule in group["rules"] for series in re.findall(r"\b(?:highwater|process)_\w+(?:\{.*?\})?", rule["expr"])}
     run(binary, "backup", "create", tmp_path / "backup", "--metrics-file", tmp_path / "backup.prom", "-b", node.address)
