@@ -111,7 +111,7 @@ struct State {
     /// Producers that have written, or will, to see whether that is possible.
     probes: u64,
     trims: u64,
-    /// By the name of a recreated topic: the greatest offset in a DeleteRecords request, in any incarnation.
+    /// By the name of a topic that is not in `topics`: the offset below which its workload may have deleted records.
     requested_starts: BTreeMap<String, i64>,
     /// Grows with everything that comes to an end.
     progress: u64,
@@ -460,16 +460,18 @@ impl World {
         self.state().reborn += 1;
     }
 
-    /// The owner of a recreated topic is about to delete the records below an offset.
+    /// A workload is about to delete the records below an offset, in a topic of its own.
     pub(crate) fn on_delete_records(&self, topic: &str, below: i64) {
         let mut state = self.state();
         let start = state.requested_starts.entry(topic.into()).or_default();
         *start = below.max(*start);
     }
 
-    /// Returns the offset below which a recreated topic's records may have been deleted.
+    /// Returns the greatest such offset. It also holds for a mirror or a restored copy, whose name has a prefix.
     pub(crate) fn requested_start(&self, topic: &str) -> Option<i64> {
-        self.state().requested_starts.get(topic).copied()
+        let state = self.state();
+        let sources = (state.requested_starts.iter()).filter(|(name, _)| topic.ends_with(*name));
+        sources.map(|(_, start)| *start).max()
     }
 
     /// Records were deleted.

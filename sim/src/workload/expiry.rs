@@ -104,6 +104,7 @@ impl Expiring {
 
     pub(crate) async fn run(mut self, replication_factor: i16, finish: Signal) {
         let retention = Str::from(self.time.as_millis().to_string());
+        self.client.world.on_delete_records(&NAME, i64::MAX);
         while !matches!(
             self.client
                 .configure(NAME, "retention.ms".into(), retention.clone())

@@ -272,6 +272,7 @@ impl Application {
                 history.skipped = history.skipped.max(offset);
             }
         }
+        self.world.on_delete_records(topic, offset);
         let name = format!("{side}{topic}");
         let partitions = vec![DeleteRecordsPartition {
             partition_index: 0,
