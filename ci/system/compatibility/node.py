@@ -19,6 +19,8 @@ SETTINGS = groups.SETTINGS | {
 }
 # The type and the name of one config resource of each kind.
 RESOURCES = {"topic": (2, "orders"), "broker": (4, "1"), "group": (32, "share")}
+# These commands give the metric of a group's deleted records a sample.
+LOSE_UNREAD_RECORDS = ["topics create trimmed", "produce trimmed", "groups reset late -t trimmed --to start", "topics delete-records trimmed --before 5"]
 
 
 def api_facts(connection: Connection) -> Iterator[str]:
@@ -61,7 +63,11 @@ def facts(cli: Cli) -> Iterator[str]:
             yield from config_facts(connection)
             # An error gives the metric of errors by code a sample.
             connection.call("Fetch", 4, replica_id=-1, topics=[{"topic": "orders", "partitions": [{"partition": 7}]}])
+        for command in LOSE_UNREAD_RECORDS:
+            cli.json(command, output.STDIN)
         yield from eventually("every metric has a sample: give a new one its sample in ci/system/compatibility", lambda: metric_facts(port))
+        # The script expects a healthy cluster.
+        cli.json("topics delete trimmed")
         for route in "GET /metrics", "GET /health", "GET /ready", "HEAD /ready":
             yield f"route {route}: {web.request(port, route)[0]}"
         yield from output.facts(cli, output.SCRIPT)
