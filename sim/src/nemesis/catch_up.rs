@@ -4,10 +4,11 @@
 //! | --- | --- |
 //! | `rejoins` | A follower that keeps up is back in every ISR within 30 s, plus the time for its backlog. |
 //! | `keeps-writing` | Meanwhile no produce fails or waits too long, on the follower's own partitions too. Nothing is fenced or suspended. |
-//! | `hang-detected` | A disk that hangs during the copy is reported. |
+//! | `hang-detected` | A disk that hangs during the copy is reported. With `flush=os` no request waits for an fsync, so nothing is. |
 
 use std::time::Duration;
 
+use highwater_core::FlushPolicy;
 use highwater_core::metadata::ResourceType;
 use highwater_core::wire::Str;
 use highwater_io_sim::clock;
@@ -253,13 +254,12 @@ impl Nemesis<'_> {
         });
         clock::sleep(limit).await;
         follower.set_disk(&self.plan.disk);
-        match stalls() > before {
-            true => Ok(()),
-            false => Err((
-                "hang-detected",
-                format!("no fsync has timed out after {limit:?}"),
-            )),
-        }
+        let what = match (self.plan.flush, stalls() > before) {
+            (FlushPolicy::Sync, false) => format!("no fsync has timed out after {limit:?}"),
+            (FlushPolicy::Os, true) => "an fsync that nothing awaits has timed out".to_owned(),
+            _ => return Ok(()),
+        };
+        Err(("hang-detected", what))
     }
 
     async fn await_rejoin(
