@@ -20,7 +20,12 @@ SETTINGS = groups.SETTINGS | {
 # The type and the name of one config resource of each kind.
 RESOURCES = {"topic": (2, "orders"), "broker": (4, "1"), "group": (32, "share")}
 # These commands give the metric of a group's deleted records a sample.
-LOSE_UNREAD_RECORDS = ["topics create trimmed", "produce trimmed", "groups reset late -t trimmed --to start", "topics delete-records trimmed --before 5"]
+LOSE_UNREAD_RECORDS = [
+    "topics create trimmed",
+    "produce trimmed",
+    "groups reset late -t trimmed --to start",
+    "topics delete-records trimmed --before 5",
+]
 
 
 def api_facts(connection: Connection) -> Iterator[str]:
