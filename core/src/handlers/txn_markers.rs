@@ -15,7 +15,7 @@ use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId};
 use crate::image::Image;
 use crate::protocol::{Asked, Origin, Response};
-use crate::records::Marker;
+use crate::records::{CommitNumber, Marker};
 use crate::replica::ReplicaTable;
 use crate::turn::Turn;
 use crate::wire::Uuid;
@@ -72,10 +72,13 @@ pub(crate) fn write_txn_markers(
             committed: marker.transaction_result,
             coordinator_epoch: marker.coordinator_epoch,
         };
+        let number = CommitNumber::decode(marker.commit_number);
         let mut write = |topic: &WritableTxnMarkerTopic, row: usize| {
             admitted?;
             let log = target(turn.image, replicas, topic, row)?;
-            let upto = replicas.appender(log).append_marker(turn, producer, end)?;
+            let upto = replicas
+                .appender(log)
+                .append_marker(turn, producer, end, number)?;
             groups.on_marker(log, marker.producer_id, end, upto);
             logs.insert(log);
             let (partition, mut result) = (

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::batch::{Batch, CONTROL, TRANSACTIONAL};
 use super::build::{NewRecord, Producer, with_attributes};
 use super::read::Records;
-use crate::ids::Epoch;
+use crate::ids::{Epoch, Offset};
 use crate::time::Wall;
 
 /// Types of control records, as their keys tell them.
@@ -44,6 +44,17 @@ impl Marker {
 
     /// The batch that says so of the transaction of a producer.
     pub fn batch(self, producer_id: i64, producer_epoch: i16, wall: Wall) -> Batch {
+        self.numbered_batch(producer_id, producer_epoch, None, wall)
+    }
+
+    /// Like [`Self::batch`], with the transaction's number in the base sequence, which Kafka leaves at -1 in a marker.
+    pub fn numbered_batch(
+        self,
+        producer_id: i64,
+        producer_epoch: i16,
+        number: Option<CommitNumber>,
+        wall: Wall,
+    ) -> Batch {
         let kind = if self.committed { COMMIT } else { ABORT };
         let (mut key, mut value) = (Vec::from([0; 2]), Vec::from([0; 2]));
         key.extend_from_slice(&kind.to_be_bytes());
@@ -56,9 +67,35 @@ impl Marker {
         let producer = Producer {
             id: producer_id,
             epoch: producer_epoch,
-            sequence: -1,
+            sequence: CommitNumber::encode(number),
         };
         with_attributes(TRANSACTIONAL | CONTROL, &[record], producer)
+    }
+}
+
+/// Orders the commits of a producer that keeps its epoch. All markers of one transaction have the same number, so a backup can match them
+/// across partitions. It is the offset of the transaction's PrepareCommit record, modulo 2³¹.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct CommitNumber(i32);
+
+impl CommitNumber {
+    /// Returns the number for the PrepareCommit record at this offset.
+    pub fn at(offset: Offset) -> Self {
+        Self(offset as i32 & i32::MAX)
+    }
+
+    /// Reads a marker's base sequence, or the field of a request.
+    pub fn decode(field: i32) -> Option<Self> {
+        (field >= 0).then_some(Self(field))
+    }
+
+    pub(crate) fn encode(number: Option<Self>) -> i32 {
+        number.map_or(-1, |number| number.0)
+    }
+
+    /// Returns true if this commit is later than `other`. Their records must be less than 2³⁰ offsets apart.
+    pub fn is_after(self, other: Self) -> bool {
+        (1..1 << 30).contains(&(self.0.wrapping_sub(other.0) & i32::MAX))
     }
 }
 
@@ -79,6 +116,15 @@ mod tests {
             assert!(header.is_control() && header.is_transactional());
             assert_eq!((header.producer_id, header.producer_epoch), (3, 2));
             assert_eq!((header.base_sequence, header.max_timestamp), (-1, 5));
+        }
+    }
+
+    #[test]
+    fn commit_numbers_keep_their_order_when_they_wrap() {
+        for offset in [0, (1 << 31) - 1, (1 << 32) - 1, 1 << 40] {
+            let [first, second] = [offset, offset + 1].map(CommitNumber::at);
+            assert!(second.is_after(first) && !first.is_after(second) && !first.is_after(first));
+            assert_eq!(CommitNumber::decode(second.0), Some(second));
         }
     }
 

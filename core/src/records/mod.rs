@@ -15,7 +15,7 @@ pub use batch::{
     TRANSACTIONAL,
 };
 pub use check::{check_client, check_stored, crc};
-pub use control::Marker;
+pub use control::{CommitNumber, Marker};
 pub(crate) use demands::Demands;
 pub(crate) use inside::{NO_TIMESTAMP, RecordInfo, record_infos};
 pub use inside::{RecordSource, RecordSummary};

@@ -14,10 +14,11 @@ use super::transaction::Phase;
 use super::{LAST_EPOCH, NO_ID, Speaker, TopicPartition, Transaction, Transactions};
 use crate::coordinator::{Coordinators, Effects};
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, LogId};
+use crate::ids::{BrokerId, LogId, Offset};
 use crate::mutant;
 use crate::probe;
 use crate::protocol::Body;
+use crate::records::CommitNumber;
 use crate::replica::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::{Call, Marking, Turn, Until};
@@ -148,6 +149,12 @@ impl Transaction {
         self.epoch = self.epoch.saturating_add(bumps.into());
     }
 
+    /// Takes the offset of the record with the present state. A bumped epoch already tells a commit from the producer's others.
+    pub(super) fn number_commit(&mut self, offset: Offset) {
+        let needs_number = self.phase == Phase::PrepareCommit && !self.bumped;
+        self.commit_number = needs_number.then(|| CommitNumber::at(offset));
+    }
+
     fn prepare(&mut self, id: &Str, commit: bool, is_bumped: bool, fx: &mut Effects) {
         self.bumped = is_bumped;
         self.phase = if commit {
@@ -155,6 +162,7 @@ impl Transaction {
         } else {
             Phase::PrepareAbort
         };
+        self.number_commit(fx.end + fx.records.len() as Offset);
         self.write(id, fx);
         let (log, id) = (fx.log, id.detach());
         // `send_due_markers` gets the id once the high watermark has passed the record.
@@ -237,6 +245,7 @@ impl Coordinators<Transactions> {
                 topics: topics.into_values().collect(),
                 coordinator_epoch: epoch,
                 transaction_version: if transaction.bumped { BUMPED } else { 0 },
+                commit_number: CommitNumber::encode(transaction.commit_number),
                 ..WritableTxnMarker::default()
             };
             let mut request = WriteTxnMarkersRequest {
@@ -362,7 +371,7 @@ impl Transactions {
             Phase::PrepareCommit => Phase::CompleteCommit,
             _ => Phase::CompleteAbort,
         };
-        transaction.started = None;
+        (transaction.started, transaction.commit_number) = (None, None);
         if let Some(next) = transaction.next.take() {
             transaction.become_another(next);
         }

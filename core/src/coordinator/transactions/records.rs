@@ -105,5 +105,6 @@ pub(super) fn read(record: &StoredRecord) -> Option<(Str, Option<Transaction>)> 
         ..Transaction::new(value.producer_id, value.transaction_timeout_ms)
     };
     one.last_commit.markers = value.commit_markers;
+    one.number_commit(record.offset);
     Some((id, Some(one)))
 }

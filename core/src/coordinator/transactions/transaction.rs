@@ -7,6 +7,7 @@ use super::last_commit::LastCommit;
 use super::{LAST_EPOCH, TopicPartition, records};
 use crate::coordinator::Effects;
 use crate::error::ErrorCode;
+use crate::records::CommitNumber;
 use crate::time::{TimerId, Wall};
 use crate::wire::Str;
 
@@ -78,6 +79,8 @@ pub struct Transaction {
     pub places: BTreeSet<TopicPartition>,
     /// Its markers have a later epoch than what it wrote: what is written in that epoch is never of it (KIP-890).
     pub(super) bumped: bool,
+    /// Set while the markers of a commit without a bumped epoch are being written.
+    pub(super) commit_number: Option<CommitNumber>,
     /// The producer that goes on once it has ended, for there is no epoch left.
     pub(super) next: Option<i64>,
     /// The producer that went on as this one, if it need not have heard.
@@ -100,6 +103,7 @@ impl Transaction {
             phase: Phase::Empty,
             places: BTreeSet::new(),
             bumped: false,
+            commit_number: None,
             next: None,
             previous: None,
             last_commit: LastCommit::default(),

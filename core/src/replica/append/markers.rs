@@ -8,7 +8,7 @@ use crate::ids::Offset;
 use crate::image::Image;
 use crate::mirror::COPIED_PRODUCER;
 use crate::mutant;
-use crate::records::Marker;
+use crate::records::{CommitNumber, Marker};
 use crate::replica::Partition;
 use crate::turn::Turn;
 
@@ -32,6 +32,7 @@ impl Appender<'_> {
         turn: &mut Turn<'_>,
         (producer, epoch, is_epoch_bumped): (i64, i16, bool),
         marker: Marker,
+        number: Option<CommitNumber>,
     ) -> Result<Offset, ErrorCode> {
         let partition = &mut *self.partition;
         if turn.is_stopping() {
@@ -68,7 +69,7 @@ impl Appender<'_> {
         if known.is_none() && turn.is_metadata_outdated() {
             return Err(ErrorCode::KafkaStorageError);
         }
-        let batch = marker.batch(producer, epoch, turn.now.wall);
+        let batch = marker.numbered_batch(producer, epoch, number, turn.now.wall);
         if let Some(leader) = partition.leader_mut() {
             leader.admissions.on_transaction_ended(producer);
         }

@@ -75,7 +75,7 @@ impl Part for WriteTxnMarkersRequest {
 }
 
 /// `WritableTxnMarker` of `WriteTxnMarkersRequest`, versions 1-2.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct WritableTxnMarker {
     /// Versions 0+.
     pub producer_id: i64,
@@ -89,21 +89,44 @@ pub struct WritableTxnMarker {
     pub coordinator_epoch: i32,
     /// Versions 2+, ignorable.
     pub transaction_version: i8,
+    /// Versions 2+, tag 9001, default -1, ignorable. Highwater's own.
+    pub commit_number: i32,
+}
+
+impl Default for WritableTxnMarker {
+    fn default() -> Self {
+        Self {
+            producer_id: 0,
+            producer_epoch: 0,
+            transaction_result: false,
+            topics: Vec::new(),
+            coordinator_epoch: 0,
+            transaction_version: 0,
+            commit_number: -1,
+        }
+    }
 }
 
 impl Part for WritableTxnMarker {
     const LEAST: usize = 17;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
             transaction_result: r.bool()?,
             topics: r.array(true, v)?,
             coordinator_epoch: r.i32()?,
             transaction_version: if v >= 2 { r.i8()? } else { 0 },
+            commit_number: -1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 if v >= 2 => it.commit_number = r.i32()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -116,7 +139,12 @@ impl Part for WritableTxnMarker {
         if v >= 2 {
             w.i8(self.transaction_version);
         }
-        w.no_tags();
+        let tags = w.open_tags();
+        if v >= 2 && self.commit_number != -1 {
+            let tag = w.open_tag(&tags, 9001);
+            w.i32(self.commit_number);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
