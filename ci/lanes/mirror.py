@@ -3,6 +3,7 @@
 pages       the commands of docs/moving-from-kafka.md and docs/backup.md
 streams     an exactly-once Streams application moves from Kafka and back, while copiers, nodes and brokers are killed
 backup      a cluster under transactional load is backed up to MinIO, destroyed, and restored to two cuts (needs micromamba)
+transfers   100 backups beside six transactional producers, and 20 of Kafka; each is restored
 production  a backup, its restore, a move and the way back, beside a quota, long transactions, Streams and a deleted topic
 secured     a move and a backup over TLS and SASL, with the least rights
 memory      the copier's peak memory with 5,000 partitions; fails at 128 MB
@@ -23,13 +24,14 @@ from support.run import lane, say
 
 inside(pathlib.Path(__file__).resolve())
 from benchmarks import mirror as bench  # noqa: E402
-from system.mirror import backup, pages, production, secured, streams  # noqa: E402 - they need the clients' Python
+from system.mirror import backup, pages, production, secured, streams, transfers  # noqa: E402 - they need the clients' Python
 from system.mirror.rig import Rig  # noqa: E402
 
 PARTS: dict[str, Callable[[Rig, float], dict[str, object]]] = {
     "pages": lambda rig, _: pages.run(rig),
     "streams": lambda rig, _: streams.run(rig),
     "backup": lambda rig, _: backup.run(rig),
+    "transfers": lambda rig, _: transfers.run(rig),
     "production": lambda rig, _: production.run(rig),
     "secured": lambda rig, _: secured.run(rig),
     "memory": bench.measure_memory,

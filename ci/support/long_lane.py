@@ -85,7 +85,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "azure"), ("tiering", "jepsen"), ("tiering", "upgrade")],
     "mirror": lambda: [*(("sim", "--workload", name, "--seeds", "200") for name in ("mirror", "backup")),
-                       *(("mirror", part) for part in ("pages", "streams", "backup", "secured", "production", "memory"))],
+                       *(("mirror", part) for part in ("pages", "streams", "backup", "transfers", "secured", "production", "memory"))],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
     "services": lambda: SERVICES_ONE_SEED + SERVICES_MORE_SEEDS,
 }

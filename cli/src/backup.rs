@@ -5,7 +5,6 @@ mod location;
 mod metrics;
 pub(crate) mod restore;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
@@ -79,7 +78,7 @@ fn summary(manifest: &Manifest, number: u64) -> Value {
         "cut": number,
         "time": time::moment(manifest.time_ms),
         "topics": manifest.topics.len(),
-        "groups": BTreeSet::from_iter(manifest.logs().flat_map(|(_, log)| log.groups.keys())).len(),
+        "groups": manifest.groups().len(),
         "bytes": manifest.logs().map(|(_, log)| log.bytes).sum::<u64>(),
         "warnings": manifest.warnings,
     })
@@ -148,20 +147,31 @@ async fn list(archive: &Archive, topic: Option<&str>, out: &mut Out) -> Result<(
 
 async fn describe(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<(), Failure> {
     let (cut, manifest) = archive.choose(cut, None).await?;
+    manifest.warnings.iter().for_each(|text| warn(text));
+    print_contents(&manifest, cut.number, "", out)
+}
+
+/// Prints the partitions and the groups of a cut. `prefix` precedes their names.
+fn print_contents(
+    manifest: &Manifest,
+    number: u64,
+    prefix: &str,
+    out: &mut Out,
+) -> Result<(), Failure> {
     let (mut partitions, mut offsets) = (Vec::new(), Vec::new());
     for (place, log) in manifest.logs() {
-        let topic = place.0.as_str();
-        let stable = log
-            .open
-            .values()
-            .min()
-            .map_or(log.end, |first| log.start.max(*first));
-        partitions.push(json!({"topic": topic, "partition": place.1, "start": log.start, "stable": stable, "end": log.end}));
-        offsets.extend(log.groups.iter().map(|(group, (offset, _))| json!({"group": group, "topic": topic, "partition": place.1, "offset": offset})));
+        let topic = format!("{prefix}{}", place.0);
+        partitions.push(json!({
+            "topic": topic, "partition": place.1, "start": log.start, "stable": log.stable(), "end": log.end, "excluded": log.excluded.len(),
+        }));
+        offsets.extend(log.groups.iter().map(|(group, (offset, _))| {
+            let kind = if manifest.share_groups.contains_key(group) { "share" } else { "consumer" };
+            let (group, lag) = (format!("{prefix}{group}"), log.end - log.start.max(*offset));
+            json!({"group": group, "type": kind, "topic": topic, "partition": place.1, "offset": offset, "lag": lag})
+        }));
     }
-    manifest.warnings.iter().for_each(|text| warn(text));
     if out.is_json() {
-        let mut document = summary(&manifest, cut.number);
+        let mut document = summary(manifest, number);
         (document["partitions"], document["offsets"]) = (partitions.into(), offsets.into());
         return out.json(&document);
     }
@@ -170,7 +180,10 @@ async fn describe(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<
         &partitions,
     )?;
     out.line("")?;
-    out.rows(&["group", "topic", "partition", "offset"], &offsets)
+    out.rows(
+        &["group", "type", "topic", "partition", "offset", "lag"],
+        &offsets,
+    )
 }
 
 async fn verify(archive: &Archive, cut: Option<u64>, out: &mut Out) -> Result<(), Failure> {

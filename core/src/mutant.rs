@@ -892,6 +892,10 @@ mutants! {
     MarkersRetriedLate = 2116,
     /// `highwater recover` does not fsync the new metadata log.
     RecoverSkipsFsync = 2117,
+    /// A backup's cut keeps every commit marker that it has copied, although the transaction may be open in another partition.
+    BackupSplitsTransactions = 2118,
+    /// A backup's cut stores the groups' new offsets, although a transaction that may have their output stays open.
+    BackupTrustsUnconfirmedGroups = 2119,
 }
 
 /// True if this build contains the mutants.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use highwater_client::backup::{CreateOptions, Creation};
+use highwater_client::backup::{CreateOptions, Creation, TransactionWait};
 use highwater_client::mirror::Pace;
 
 use super::location::Location;
@@ -14,6 +14,8 @@ use crate::mirror::{rate, reporter};
 use crate::out::{Failure, Out, warn};
 use crate::reach::Reach;
 use crate::{time, units};
+
+const DEFAULT_WAIT: TransactionWait = TransactionWait::LeaveOpenAfter(Duration::from_secs(120));
 
 #[derive(Args, Debug)]
 pub(super) struct Create {
@@ -28,7 +30,7 @@ pub(super) struct Create {
     #[arg(long)]
     no_access: bool,
     /// How long to wait for the transactions that are open when the cut begins [default: 2m]. If given, the run fails after that.
-    /// Otherwise it warns, and the cut leaves them open.
+    /// Otherwise the cut leaves them open, and keeps the groups' earlier offsets.
     #[arg(long, value_name = "DURATION", value_parser = time::duration)]
     transaction_wait: Option<Duration>,
     /// Fetch at most this many bytes a second, such as 20MB.
@@ -51,7 +53,8 @@ pub(super) async fn create(reach: &Reach, command: &Create, out: &mut Out) -> Re
         groups: command.selection.groups(),
         is_full: command.full,
         has_access: !command.no_access,
-        transaction_wait: command.transaction_wait,
+        transaction_wait: (command.transaction_wait)
+            .map_or(DEFAULT_WAIT, TransactionWait::FailAfter),
     };
     let mut creation = Creation::begin(cluster, command.location.open()?, options).await?;
     let omissions = command.selection.omissions(creation.cluster()).await?;

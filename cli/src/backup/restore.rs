@@ -4,14 +4,14 @@ use clap::Args;
 use highwater_client::backup::{Archive, Manifest, Meter, Restoration, RestoreOptions};
 
 use super::location::Location;
-use super::{CONSOLE, connect, summary};
+use super::{CONSOLE, connect, print_contents, summary};
 use crate::configs::pair;
 use crate::mirror::Replication;
 use crate::mirror::selection::Selection;
 use crate::ops::configs::Pair;
 use crate::out::{Failure, warn};
 use crate::reach::Reach;
-use crate::time;
+use crate::{time, units};
 
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
@@ -61,21 +61,25 @@ pub(crate) async fn restore(command: Restore) -> Result<(), Failure> {
         quotas: command.quotas,
     };
     let restoration = Restoration::prepare(&archive, (&cut, manifest), options).await?;
-    let cluster = &mut connect(
-        &command.reach,
-        command.prefix.as_deref().unwrap_or_default(),
-    )
-    .await?;
-    let manifest = restoration.run(cluster).await?;
+    let prefix = command.prefix.as_deref().unwrap_or_default();
+    let manifest = restoration
+        .run(&mut connect(&command.reach, prefix).await?)
+        .await?;
     let mut out = command.reach.out();
-    out.say(
-        &format!(
-            "restored cut {} of {}",
+    print_contents(&manifest, cut.number, prefix, &mut out)?;
+    if !out.is_json() {
+        let summary = summary(&manifest, cut.number);
+        let bytes = manifest.logs().map(|(_, log)| log.bytes).sum::<u64>();
+        out.line("")?;
+        out.text(&format!(
+            "restored cut {} of {}: topics {}, groups {}, records {}",
             cut.number,
-            time::moment(manifest.time_ms)
-        ),
-        &summary(&manifest, cut.number),
-    )?;
+            time::moment(manifest.time_ms),
+            summary["topics"],
+            summary["groups"],
+            units::bytes(bytes.into())
+        ))?;
+    }
     out.flush()
 }
 

@@ -3,7 +3,7 @@
 mod destination;
 
 use highwater_client::backup::access;
-use highwater_client::mirror::{Cluster, Edge, Mirror};
+use highwater_client::mirror::{Cluster, Edge, Mirror, share_warnings};
 use highwater_client::{Whom, mirror_retry};
 use highwater_core::metadata::is_valid_topic_config;
 use highwater_core::wire::generated::DescribeUserScramCredentialsRequest;
@@ -63,19 +63,14 @@ pub(super) async fn check(
     let (filter, mut copied) = (selection.groups(), Vec::new());
     let groups = mirror_retry!(source.retry_timeout(), {
         source.refresh().await?;
-        let offsets = source
-            .all_group_offsets(filter.as_ref(), &selection.topics())
+        let (offsets, shares) = source
+            .offsets_and_shares(filter.as_ref(), &selection.topics())
             .await?;
         copied = offsets.into_keys().collect();
-        source.list_groups(filter.as_ref()).await
+        Ok(share_warnings(&shares, &*selection.topics()))
     });
-    for (name, _) in found
-        .known("error", "groups", groups)
-        .iter()
-        .flatten()
-        .filter(|(_, group)| group.protocol_type == "share")
-    {
-        found.add("warning", format!("group {name}"), "a share group's state and configs are not copied; let it finish its records before the move");
+    for warning in found.known("error", "groups", groups).unwrap_or_default() {
+        found.add("warning", "groups", warning);
     }
     found.known("error", "transactions", source.open_transactions().await);
     let settings = found

@@ -64,6 +64,9 @@ pub(super) async fn promote(reach: &Reach, command: Promote, out: &mut Out) -> R
             return Err(Failure::Said("nothing was promoted: resolve what is listed above, and try again; see docs/moving-from-kafka.md#move".to_owned()));
         }
         warn("promoting anyway: what is listed above is LOST, and there is no way back");
+        warn(
+            "the mirrors keep all of their records, but transactions may be partial: committed in one partition, and aborted or missing in another",
+        );
     }
     let promoted = mirror.promote(&promotion, !command.no_way_back).await;
     promoted.map_err(|error| {

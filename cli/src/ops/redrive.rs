@@ -261,6 +261,7 @@ impl Run<'_> {
                     next,
                     ..
                 } = Page::decode(&fetched, start, limit)?;
+                letter::forget_foreign_ids(&mut letters, &fetched.batches);
                 letters.retain(|one| {
                     one.offset < end && letter::group(one) == Some(&self.command.group)
                 });

@@ -87,8 +87,18 @@ fn a_backup_of_release_0_5_0_is_restored() {
     check_restore("backup-2-0.5.0");
 }
 
+#[test]
+fn a_backup_of_format_3_is_restored() {
+    let node = check_restore("backup-3");
+    assert_eq!(node.ok("consume jobs --share jobs -f -n 1"), "waiting\n");
+    let values = |partition| node.ok(&format!("consume pairs -p {partition}"));
+    assert!(!values(0).is_empty() && values(0) == values(1));
+    let written = node.ok("consume pairs --isolation-level read_uncommitted");
+    assert!(written.len() > 2 * values(0).len());
+}
+
 /// `ci/tools/fixtures/write_backup.py` wrote the fixtures.
-fn check_restore(name: &str) {
+fn check_restore(name: &str) -> Node {
     let settings = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n";
     let node = Node::start_with(name, settings);
     let fixture = format!("{}/tests/fixtures/{name}", env!("CARGO_MANIFEST_DIR"));
@@ -108,6 +118,7 @@ fn check_restore(name: &str) {
     ] {
         assert!(node.ok(command).contains(expected), "{command}");
     }
+    node
 }
 
 fn files(node: &Node, directory: &str) -> Vec<PathBuf> {
@@ -136,8 +147,17 @@ fn waiting_run(node: &Node) -> Running {
 
 #[test]
 fn a_backup_of_format_1_is_continued() {
-    let node = Node::start("backup-continued");
-    let fixture = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/backup-1-0.4.0");
+    check_continued("backup-1-0.4.0", 1);
+}
+
+#[test]
+fn a_backup_of_format_2_is_continued() {
+    check_continued("backup-2-0.5.0", 2);
+}
+
+fn check_continued(name: &str, format: u8) {
+    let node = Node::start(&format!("{name}-continued"));
+    let fixture = &format!("{}/tests/fixtures/{name}", env!("CARGO_MANIFEST_DIR"));
     assert!(
         Command::new("cp")
             .args(["-r", fixture])
@@ -164,7 +184,11 @@ fn a_backup_of_format_1_is_continued() {
     manifest["cluster_id"] = ids["cluster_id"].clone();
     manifest["topics"]["t"]["id"] = ids["topics"]["t"]["id"].clone();
     let sum = crc(manifest.to_string().as_bytes());
-    fs::write(path, format!("highwater-backup 1 {sum:08x}\n{manifest}")).unwrap();
+    fs::write(
+        path,
+        format!("highwater-backup {format} {sum:08x}\n{manifest}"),
+    )
+    .unwrap();
 
     assert_eq!(node.json("backup create b")["added_bytes"], 0);
     node.pipe("produce t", "e\n");

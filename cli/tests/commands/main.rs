@@ -3,6 +3,7 @@
 mod admin;
 mod backup;
 mod console;
+mod copied_queues;
 mod down_broker;
 mod findings;
 mod groups;

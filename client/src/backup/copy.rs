@@ -6,6 +6,7 @@ use highwater_core::ErrorCode;
 use highwater_core::records::check_stored;
 use highwater_core::wire::Uuid;
 
+use super::commits::Commits;
 use super::draft::Draft;
 use super::manifest::{FullCopy, Log};
 use super::meter::{Meter, waiting_for};
@@ -21,6 +22,8 @@ pub(super) struct Run {
     pub(super) draft: Draft,
     pub(super) topics: Filter,
     pub(super) meter: Meter,
+    /// `None` before the cut begins. Its first wait completes each transaction that has a marker in the copy by then.
+    pub(super) commits: Option<Commits>,
     checked_in: BTreeMap<Place, i32>,
     began_ms: i64,
 }
@@ -39,6 +42,7 @@ impl Run {
             cluster,
             draft,
             topics,
+            commits: None,
             checked_in: BTreeMap::new(),
             began_ms: clock::wall_ms(),
         }
@@ -187,6 +191,7 @@ impl Run {
         let log = self.draft.log(place);
         let expected_from = log.expected_from();
         if log.end == 0 {
+            self.commits.iter_mut().for_each(|it| it.restart(place));
             log.full_bytes = u64::MAX;
             log.full_copy = Some(FullCopy {
                 expected_from,
@@ -219,9 +224,14 @@ impl Run {
         let log = self.draft.log(place);
         // Without a gap the copy keeps what the cluster has just deleted, because the cut's groups may not have consumed it.
         let has_gap = log.end < chunk.start || chunk.is_compacted;
-        (log.end, log.last, log.fingerprint, log.open) = (end, last, fingerprint, open);
+        let was_open = std::mem::replace(&mut log.open, open);
+        (log.end, log.last, log.fingerprint) = (end, last, fingerprint);
         if has_gap {
             log.advance_start(chunk.start);
+            self.commits.iter_mut().for_each(Commits::reconsider);
+        }
+        if let Some(commits) = &mut self.commits {
+            commits.add(place, &was_open, &chunk.batches);
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::archive::{Archive, CutName};
-use super::copy::{Run, has_topic, retry};
+use super::copy::{Run, has_topic};
 use super::draft::Draft;
 use super::manifest::Manifest;
 use super::{access, advise};
@@ -18,8 +18,14 @@ pub struct CreateOptions {
     pub is_full: bool,
     /// Store ACLs and quotas.
     pub has_access: bool,
-    /// The run fails if an open transaction outlasts this. With `None`, it leaves the transaction open after a default time.
-    pub transaction_wait: Option<Duration>,
+    pub transaction_wait: TransactionWait,
+}
+
+/// How long a cut waits for the transactions that are open at its beginning, and what it does then.
+#[derive(Clone, Copy)]
+pub enum TransactionWait {
+    LeaveOpenAfter(Duration),
+    FailAfter(Duration),
 }
 
 /// A run that has copied nothing yet.
@@ -51,12 +57,10 @@ impl Creation {
             ),
             false => (None, None),
         };
-        let mut run = Run::new(cluster, draft, options.topics.clone());
-        let warnings = share_groups(&mut run, options.groups.as_ref()).await?;
         Ok(Self {
-            run,
+            run: Run::new(cluster, draft, options.topics.clone()),
             options,
-            warnings,
+            warnings: Vec::new(),
         })
     }
 
@@ -96,20 +100,6 @@ impl Creation {
             added_bytes: draft.added_bytes,
         })
     }
-}
-
-/// Returns a warning for each selected share group, because a backup cannot have its state.
-async fn share_groups(run: &mut Run, selected: Option<&Filter>) -> Result<Vec<String>> {
-    let groups = retry!(run, {
-        run.cluster.refresh().await?;
-        run.cluster.list_groups(selected).await
-    })?;
-    let shares = groups
-        .iter()
-        .filter(|(_, group)| group.protocol_type == "share");
-    Ok(Vec::from_iter(shares.map(|(name, _)| {
-        format!("the state and configs of share group {name} are not in the backup")
-    })))
 }
 
 /// Returns a warning for each topic of the previous cut that this one lacks.

@@ -1,16 +1,18 @@
 //! Brings a run to a cut, while the cluster purges, compacts and deletes. `docs/internals/backup.md` explains the steps.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use highwater_core::{Offset, mutant};
+use highwater_core::mutant;
+use highwater_core::wire::Str;
 
+use super::commits::Commits;
 use super::copy::{Pass, Run, retry};
+use super::create::TransactionWait;
+use super::groups::Committed;
 use super::manifest::Log;
 use crate::io::clock;
-use crate::mirror::{Edge, Error, Filter, Groups, Kind, Offsets, PendingCut, Place, Result};
+use crate::mirror::{Edge, Error, Filter, Kind, Offsets, PendingCut, Place, Result};
 
-const TRANSACTION_WAIT: Duration = Duration::from_secs(120);
 /// A longer wait for a transaction is announced, and preceded by a checkpoint.
 const SHORT_WAIT: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -19,37 +21,14 @@ const MARKER_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How often a run moves the cut's ends while the cluster keeps removing the records that it copies.
 const MAX_PASSES: usize = 20;
 
-/// The groups' offsets, and the log starts from before they were read.
-struct Committed {
-    groups: Groups,
-    starts: Offsets,
-    /// By topic. A topic that is created again must not get the offsets of its predecessor.
-    ids: BTreeMap<String, String>,
-}
-
-impl Committed {
-    /// Returns the partitions in which the log start has passed a group's offset since it was read.
-    fn overtaken(&self, starts: &Offsets) -> BTreeSet<Place> {
-        let offsets = self.groups.values().flatten();
-        let overtaken = offsets.filter(|(place, (offset, _))| {
-            starts
-                .get(place)
-                .is_some_and(|start| self.is_overtaken(place, *offset, *start))
-        });
-        overtaken.map(|(place, _)| place.clone()).collect()
-    }
-
-    fn is_overtaken(&self, place: &Place, offset: Offset, start: Offset) -> bool {
-        (self.starts.get(place).copied().unwrap_or(0)..start).contains(&offset)
-    }
-}
+/// How long a run looks for a boundary that suits a producer whose markers it cannot match.
+const BOUNDARY_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Run {
-    /// Fails if a transaction outlasts `transaction_wait`, unless that is `None`.
     pub(super) async fn reach_cut(
         &mut self,
         groups: Option<&Filter>,
-        transaction_wait: Option<Duration>,
+        wait: TransactionWait,
     ) -> Result<()> {
         self.catch_up().await?;
         let (starts, stable) = retry!(self, {
@@ -66,24 +45,57 @@ impl Run {
         let ids = topics
             .map(|(name, topic)| (name.clone(), topic.id.clone()))
             .collect();
-        let PendingCut {
-            groups, written, ..
-        } = self.settled_groups(groups, transaction_wait).await?;
+        let pending = self.settled_groups(groups, wait).await?;
         let committed = Committed {
-            groups,
+            is_confirmed: pending.obstacle().is_none(),
+            groups: pending.groups,
+            shares: pending.shares,
             starts,
             ids,
         };
-        for number in 1..=MAX_PASSES {
-            match self.copy_to_new_ends(&committed).await? {
-                None => break,
-                Some(flaw) if number == MAX_PASSES => self.draft.warn(flaw),
-                Some(_) => {}
-            }
+        self.copy_to_cut(&committed, wait).await?;
+        let (mut excluded, manifest) = (self.commits().excluded(), &mut self.draft.manifest);
+        manifest.has_decided_commits = true;
+        for place in Vec::from_iter(manifest.logs().map(|(place, _)| place)) {
+            self.draft.log(&place).excluded = excluded.remove(&place).unwrap_or_default();
         }
-        self.add_groups(&committed);
-        self.warn_of_open_transactions(&stable, &written);
+        committed.add_to(&mut self.draft);
+        self.warn_of_open_transactions(&stable, &pending.written);
         Ok(())
+    }
+
+    fn commits(&mut self) -> &mut Commits {
+        self.commits.get_or_insert_default()
+    }
+
+    /// Repeats the pass until it has no flaw, and each producer has a boundary.
+    async fn copy_to_cut(&mut self, committed: &Committed, wait: TransactionWait) -> Result<()> {
+        let (mut flawed_passes, mut deadline) = (0, None);
+        loop {
+            let has_boundary = self.commits().has_any();
+            if let Some(flaw) = self.copy_to_new_ends(committed, wait).await? {
+                flawed_passes += 1;
+                if flawed_passes < MAX_PASSES {
+                    continue;
+                }
+                self.draft.warn(flaw);
+            }
+            let Some(producer) = self.commits().decide() else {
+                return Ok(());
+            };
+            if has_boundary
+                && clock::mono() >= *deadline.get_or_insert(clock::mono() + BOUNDARY_TIMEOUT)
+            {
+                self.draft.warn(format!(
+                    "the cut may have a part of a transaction of producer {producer}, which commits too often for this cluster's markers: \
+                     back up from a machine nearer to the brokers, or use a client with Kafka's transaction version 2"
+                ));
+                return Ok(());
+            }
+            self.meter.report(|| {
+                format!("waiting for a pause between the commits of producer {producer}")
+            });
+        }
     }
 
     /// Copies the bulk of the records before the cut begins, so that its group offsets are recent.
@@ -117,19 +129,20 @@ impl Run {
         self.copy(&pass, |_| false).await.map(drop)
     }
 
-    /// Reads the groups' offsets, and waits until their output is committed.
+    /// Reads the groups' offsets, and waits until their output is committed. The result has an obstacle if a transaction outlasts the wait.
     async fn settled_groups(
         &mut self,
         groups: Option<&Filter>,
-        wait: Option<Duration>,
+        wait: TransactionWait,
     ) -> Result<PendingCut> {
         let mut pending = self.cluster.begin_cut(&self.topics, groups).await?;
         mutant!(BackupSkipsTransactionWait => return Ok(pending));
+        let (TransactionWait::LeaveOpenAfter(timeout) | TransactionWait::FailAfter(timeout)) = wait;
         let (began, mut announced) = (clock::mono(), String::new());
         while retry!(self, pending.poll(&mut self.cluster).await)?.is_none() {
             let obstacle = pending.obstacle().unwrap_or_default().to_owned();
-            if clock::mono() - began >= wait.unwrap_or(TRANSACTION_WAIT) {
-                if wait.is_some() {
+            if clock::mono() - began >= timeout {
+                if matches!(wait, TransactionWait::FailAfter(_)) {
                     return Err(Error::fatal(format!(
                         "{obstacle}: raise --transaction-wait"
                     )));
@@ -172,22 +185,50 @@ impl Run {
         Ok(())
     }
 
-    /// Returns why the copy is no cut yet, or `None` if it is one.
-    async fn copy_to_new_ends(&mut self, committed: &Committed) -> Result<Option<String>> {
-        let pass = retry!(self, {
-            let starts = self.survey(false).await?;
-            // Kafka Streams purges a record once its output is committed. That output must be below the ends, with its markers.
-            if let Some(place) = committed.overtaken(&starts).first() {
-                match self.await_markers().await {
-                    Err(error) if error.kind == Kind::Fatal => self.draft.warn(format!(
-                        "the cut may lack the output for records that were purged from {}: {error}",
-                        place.0
-                    )),
-                    result => result?,
-                }
+    /// Like [`Self::await_markers`]. A user who may not list the transactions waits for the open ones too.
+    async fn await_commits(&mut self, wait: TransactionWait) -> Result<()> {
+        match self.await_markers().await {
+            Err(error) if error.kind == Kind::Fatal => {
+                self.settled_groups(None, wait).await.map(drop)
             }
-            self.read_ends(starts).await
+            result => result,
+        }
+    }
+
+    /// Reads the boundary of a pass. Each transaction with a marker below it has all of its markers when this returns.
+    async fn read_boundary(&mut self, starts: &Offsets, wait: TransactionWait) -> Result<Offsets> {
+        let places = Vec::from_iter(starts.keys().cloned());
+        let boundary = self.cluster.offsets(&places, Edge::HighWatermark).await?;
+        self.await_commits(wait).await?;
+        // Such a transaction may have written to a new partition.
+        self.refresh().await?;
+        let topics = self.cluster.selected(&self.topics);
+        let is_known = |name: &Str| self.draft.manifest.topics.contains_key(name.as_str());
+        match topics.iter().all(is_known) && self.cluster.places(&topics) == places {
+            true => Ok(boundary),
+            false => Err(Error::retriable("the topics keep changing".to_owned())),
+        }
+    }
+
+    /// Returns why the copy is no cut yet, or `None` if it is one.
+    async fn copy_to_new_ends(
+        &mut self,
+        committed: &Committed,
+        wait: TransactionWait,
+    ) -> Result<Option<String>> {
+        let (boundary, pass) = retry!(self, {
+            let starts = self.survey(false).await?;
+            // Kafka Streams purges a record once its output is committed. That output must be in the cut, with its markers.
+            if !committed.overtaken(&starts).is_empty() {
+                self.await_commits(wait).await?;
+            }
+            let boundary = match self.commits().has_any() {
+                true => Some(self.read_boundary(&starts, wait).await?),
+                false => None,
+            };
+            Ok((boundary, self.read_ends(starts).await?))
         })?;
+        self.commits().set_boundary(boundary);
         let is_purged = |place: &Place| {
             committed.starts.get(place) != pass.starts.get(place)
                 || place.0.ends_with("-repartition")
@@ -263,29 +304,6 @@ impl Run {
             starts,
             ends,
         })
-    }
-
-    fn add_groups(&mut self, committed: &Committed) {
-        self.draft
-            .manifest
-            .logs_mut()
-            .for_each(|log| log.groups.clear());
-        for (group, offsets) in &committed.groups {
-            for (place, (offset, metadata)) in offsets {
-                let name = place.0.as_str();
-                let log = (self.draft.manifest.topics.get_mut(name))
-                    .filter(|topic| committed.ids.get(name).is_none_or(|id| *id == topic.id))
-                    .and_then(|topic| topic.partitions.get_mut(place.1 as usize));
-                if let Some(log) = log {
-                    let offset = match committed.is_overtaken(place, *offset, log.start) {
-                        true => log.start,
-                        false => log.end.min(*offset),
-                    };
-                    log.groups
-                        .insert(group.to_string(), (offset, metadata.to_string()));
-                }
-            }
-        }
     }
 
     /// A transaction below the `stable` offsets from before the cut has its marker in the cut, unless the cluster has lost it.

@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 const MAGIC: &str = "highwater-backup";
-const VERSION: &str = "2";
+const VERSION: &str = "3";
 
 pub(super) trait Document: Serialize + DeserializeOwned {
     /// Names the document in errors.
@@ -25,7 +25,7 @@ pub(super) trait Document: Serialize + DeserializeOwned {
             .and_then(|text| text.split_once('\n'))
             .unwrap_or_default();
         match Vec::from_iter(head.split(' '))[..] {
-            [MAGIC, version, ..] if !["1", VERSION].contains(&version) => Err(format!(
+            [MAGIC, version, ..] if !["1", "2", VERSION].contains(&version) => Err(format!(
                 "the {kind} has format {version}, which needs a later release of Highwater"
             )),
             [MAGIC, _, sum] if sum == format!("{:08x}", crc(json.as_bytes())) => {

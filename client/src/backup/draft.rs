@@ -14,7 +14,7 @@ use super::document::Document;
 use super::manifest::{Extent, Log, Manifest, Unfinished};
 use super::{Console, advise, index};
 use crate::io::clock;
-use crate::mirror::{Error, Place, Result};
+use crate::mirror::{Error, Groups, Place, Result};
 
 const BUFFER_BYTES: u64 = 16 << 20;
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(10);
@@ -29,6 +29,7 @@ pub(super) struct Draft {
     pub(super) manifest: Manifest,
     /// The id and the log ends of each topic in the previous cut of this cluster.
     pub(super) previous_topics: Option<BTreeMap<String, (String, Vec<Offset>)>>,
+    pub(super) previous_groups: Groups,
     pub(super) added_bytes: u64,
     pub(super) is_resumed: bool,
     previous: Option<CutName>,
@@ -83,6 +84,7 @@ impl Draft {
                 });
                 topics.collect()
             }),
+            previous_groups: base.as_ref().map(Manifest::groups).unwrap_or_default(),
             added_bytes: 0,
             is_resumed: false,
             previous,
@@ -156,8 +158,9 @@ impl Draft {
     }
 
     pub(super) fn log(&mut self, place: &Place) -> &mut Log {
-        let topic = self.manifest.topics.get_mut(place.0.as_str());
-        &mut topic.expect("the topic was added").partitions[place.1 as usize]
+        self.manifest
+            .log_mut(place)
+            .expect("the partition was added")
     }
 
     /// Returns where a partition of the manifest ends in the previous cut, or 0.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::access::{Acl, Quota};
 use super::document::Document;
-use crate::mirror::{Configs, Durability, Place};
+use crate::mirror::{Configs, Durability, Groups, Place};
 
 /// With its indexes, all that a restore needs. It refers to no other manifest.
 #[derive(Default, Debug, Serialize, Deserialize)]
@@ -20,6 +20,12 @@ pub struct Manifest {
     /// `None` if they were left out.
     pub(super) acls: Option<BTreeSet<Acl>>,
     pub(super) quotas: Option<Vec<Quota>>,
+    /// The own configs of each share group, or `None` if the run could not read them. Its offsets are among those of the other groups.
+    #[serde(default)]
+    pub share_groups: BTreeMap<String, Option<Configs>>,
+    /// False in formats 1 and 2, whose cuts can have a part of a transaction.
+    #[serde(default)]
+    pub(super) has_decided_commits: bool,
     pub warnings: BTreeSet<String>,
     /// Set in a checkpoint.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -59,6 +65,9 @@ pub struct Log {
     pub(super) fingerprint: Option<u32>,
     /// The first offset of each open transaction, by producer id with bit 62 set.
     pub open: BTreeMap<i64, Offset>,
+    /// The transactions that this cut aborts although it has their commit markers, in the order of those.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub excluded: Vec<Excluded>,
     /// The size of the last full copy.
     pub(super) full_bytes: u64,
     /// Set while the partition is being copied from its start.
@@ -73,6 +82,13 @@ pub struct Log {
     pub(super) extents: Vec<Extent>,
     /// Each group's committed offset and metadata.
     pub groups: BTreeMap<String, (Offset, String)>,
+}
+
+/// A transaction that was committed just after the cut, which may lack its other partitions. Later cuts have it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct Excluded {
+    pub marker: Offset,
+    pub first: Offset,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -127,6 +143,13 @@ impl Log {
         }
     }
 
+    /// Returns the offset below which a restore has every committed record.
+    pub fn stable(&self) -> Offset {
+        let excluded = self.excluded.iter().map(|it| it.first);
+        let first = self.open.values().copied().chain(excluded).min();
+        first.map_or(self.end, |first| first.max(self.start))
+    }
+
     pub(super) fn restart(&mut self) {
         *self = Self::new(self.expected_from());
     }
@@ -166,6 +189,23 @@ impl Topic {
 }
 
 impl Manifest {
+    pub(super) fn log_mut(&mut self, place: &Place) -> Option<&mut Log> {
+        let topic = self.topics.get_mut(place.0.as_str())?;
+        topic.partitions.get_mut(place.1 as usize)
+    }
+
+    /// Returns the offsets of all groups.
+    pub fn groups(&self) -> Groups {
+        let mut groups = Groups::new();
+        for (place, log) in self.logs() {
+            for (group, (offset, metadata)) in &log.groups {
+                let offsets = groups.entry(group.as_str().into()).or_default();
+                offsets.insert(place.clone(), (*offset, metadata.as_str().into()));
+            }
+        }
+        groups
+    }
+
     pub(super) fn logs_mut(&mut self) -> impl Iterator<Item = &mut Log> {
         self.topics
             .values_mut()
@@ -202,7 +242,7 @@ mod tests {
             );
         }
         assert!(
-            Manifest::decode(b"highwater-backup 3\n")
+            Manifest::decode(b"highwater-backup 4\n")
                 .unwrap_err()
                 .contains("later release")
         );

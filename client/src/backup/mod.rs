@@ -8,12 +8,14 @@
 
 pub mod access;
 mod archive;
+mod commits;
 mod copy;
 mod create;
 mod cut;
 mod document;
 mod draft;
 mod expire;
+mod groups;
 mod index;
 mod manifest;
 mod meter;
@@ -22,7 +24,7 @@ mod restore;
 mod verify;
 
 pub use archive::{Archive, CutName, Entry, Request, Store};
-pub use create::{CreateOptions, Created, Creation};
+pub use create::{CreateOptions, Created, Creation, TransactionWait};
 pub use expire::expire;
 pub use manifest::{Log, Manifest, Topic};
 pub use meter::Meter;

@@ -1,6 +1,7 @@
 //! Appends a cut's records to the mirrors of a restore.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -10,7 +11,7 @@ use highwater_core::{ErrorCode, Offset, mutant};
 use super::archive::{Archive, PARALLEL};
 use super::manifest::{Extent, Log, total_len};
 use super::meter::{Meter, bytes_of, waiting_for};
-use crate::mirror::{Append, Cluster, Error, Offsets, Place, Result, headers};
+use crate::mirror::{Append, Cluster, Error, Offsets, Place, Result, abort, headers};
 use crate::mirror_retry;
 
 const ROUND_BYTES: u64 = 8 << 20;
@@ -35,7 +36,22 @@ async fn next_batches(archive: &Archive, log: &Log, end: Offset) -> Result<Bytes
         .map(|(_, bytes)| bytes.len());
     Some(bytes.slice(restored.sum::<usize>()..))
         .filter(|rest| !rest.is_empty())
+        .map(|rest| abort_excluded(log, end..extent.end, rest))
         .ok_or_else(malformed)
+}
+
+/// Replaces the commit markers of the transactions that the cut excludes. The batches are within `offsets`.
+fn abort_excluded(log: &Log, offsets: Range<Offset>, batches: Bytes) -> Bytes {
+    let position = |offset| log.excluded.binary_search_by_key(&offset, |it| it.marker);
+    let [Ok(from) | Err(from), Ok(to) | Err(to)] = [offsets.start, offsets.end].map(position);
+    if from == to {
+        return batches;
+    }
+    let replaced = headers(&batches).map(|(header, bytes)| match position(header.base_offset) {
+        Ok(_) => abort(header.producer_id, header.base_offset),
+        Err(_) => batches.slice_ref(bytes),
+    });
+    Vec::from_iter(replaced).concat().into()
 }
 
 pub(super) async fn replay(

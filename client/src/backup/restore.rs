@@ -7,12 +7,12 @@ use highwater_core::mirror::{BACKUP_SOURCE, SOURCE};
 use highwater_core::wire::Str;
 
 use super::archive::{Archive, CutName};
-use super::manifest::{Log, Manifest};
+use super::manifest::Manifest;
 use super::replay::replay;
 use super::{access, advise, index};
 use crate::io::clock;
 use crate::mirror::{
-    Cluster, Error, Filter, Groups, Overrides, Place, Result, reconcile_compaction_lags,
+    Cluster, Error, Filter, Overrides, Result, Shares, reconcile_compaction_lags, share_warnings,
 };
 use crate::mirror_retry;
 
@@ -113,7 +113,7 @@ impl<'a> Restoration<'a> {
                         .collect(),
                 )
                 .await?;
-            commit_groups(cluster, &logs).await
+            commit_groups(cluster, &manifest).await
         })?;
         if let Some(quotas) = manifest.quotas.as_ref().filter(|_| options.quotas) {
             access::write_quotas(&mut cluster.client, quotas).await?;
@@ -200,6 +200,25 @@ fn select(options: &RestoreOptions, manifest: &mut Manifest, warn: fn(&str)) -> 
             log.groups
                 .retain(|group, _| groups.as_ref().is_some_and(|filter| filter(group)));
         }
+    }
+    let restored = manifest.groups();
+    manifest
+        .share_groups
+        .retain(|name, _| restored.contains_key(name.as_str()));
+    let shares = manifest.share_groups.iter();
+    let shares =
+        Shares::from_iter(shares.map(|(name, configs)| (name.as_str().into(), configs.clone())));
+    let warnings = share_warnings(&shares, |topic| manifest.topics.contains_key(topic));
+    manifest.warnings.extend(warnings);
+    if options.has_prefix && !shares.is_empty() {
+        warn(
+            "a share group with a prefix gets a new dead-letter topic, and cannot redrive the restored dead letters",
+        );
+    }
+    if !manifest.has_decided_commits && manifest.logs().any(|(_, log)| !log.open.is_empty()) {
+        warn(
+            "a release before 0.6.0 made this cut while a transaction was open, so it may have a part of that transaction",
+        );
     }
     manifest.warnings.iter().for_each(|text| warn(text));
     Ok(())
@@ -316,22 +335,21 @@ fn explain_kafka(error: Error) -> Error {
     }
 }
 
-async fn commit_groups(cluster: &mut Cluster, logs: &BTreeMap<Place, &Log>) -> Result<()> {
-    let mut groups = Groups::new();
-    for (place, log) in logs {
-        for (group, (offset, metadata)) in &log.groups {
-            groups
-                .entry(group.as_str().into())
-                .or_default()
-                .insert(place.clone(), (*offset, metadata.as_str().into()));
-        }
-    }
-    for (group, offsets) in &groups {
-        if !cluster
-            .commit_copied(group, offsets, &|_| 0)
-            .await?
-            .is_empty()
-        {
+async fn commit_groups(cluster: &mut Cluster, manifest: &Manifest) -> Result<()> {
+    for (group, offsets) in &manifest.groups() {
+        let is_restored = match manifest.share_groups.get(group.as_str()) {
+            None => cluster
+                .commit_copied(group, offsets, &|_| 0)
+                .await?
+                .is_empty(),
+            Some(configs) => {
+                if let Some(configs) = configs {
+                    cluster.copy_share_configs(group, configs, false).await?;
+                }
+                cluster.copy_share_offsets(group, offsets).await?
+            }
+        };
+        if !is_restored {
             return Err(Error::fatal(format!(
                 "group {group} is in use: stop its consumers, or leave it out with --exclude-groups, and run the command again"
             )));

@@ -175,17 +175,27 @@ impl Cluster {
 
     /// Changes the configs of each topic atomically. After an error, other topics may have changed.
     pub async fn alter(&mut self, topics: &[(Str, Changes)]) -> Result<()> {
+        self.alter_resources(TOPIC_RESOURCE, topics).await
+    }
+
+    pub(super) async fn alter_resources(
+        &mut self,
+        resource_type: i8,
+        resources: &[(Str, Changes)],
+    ) -> Result<()> {
         let config = |(name, value): &(String, Option<String>)| AlterableConfig {
             name: name.as_str().into(),
             config_operation: value.is_none().into(),
             value: value.as_deref().map(Str::from),
         };
-        for topics in topics.chunks(TOPICS_PER_REQUEST) {
-            let resources = topics.iter().map(|(topic, changes)| AlterConfigsResource {
-                resource_type: TOPIC_RESOURCE,
-                resource_name: self.prefixed(topic),
-                configs: changes.iter().map(config).collect(),
-            });
+        for resources in resources.chunks(TOPICS_PER_REQUEST) {
+            let resources = resources
+                .iter()
+                .map(|(name, changes)| AlterConfigsResource {
+                    resource_type,
+                    resource_name: self.prefixed(name),
+                    configs: changes.iter().map(config).collect(),
+                });
             let request = IncrementalAlterConfigsRequest {
                 resources: resources.collect(),
                 validate_only: false,

@@ -10,16 +10,25 @@ use super::cluster::{Cluster, Edge, Offsets};
 use super::error::{BACKOFF, Result};
 use super::groups::Groups;
 use super::progress::{Cause, Problem};
+use super::shares::Shares;
 use crate::io::clock;
 use crate::mirror_retry;
 
 #[derive(Clone, Debug)]
 pub struct Cut {
     pub groups: Groups,
+    /// Says which of the groups are share groups.
+    pub shares: Shares,
     pub ends: Offsets,
 }
 
 impl Cut {
+    pub(super) fn consumer_groups(&self) -> Groups {
+        let mut groups = self.groups.clone();
+        groups.retain(|name, _| !self.shares.contains_key(name));
+        groups
+    }
+
     /// Returns the topics that the cut covers.
     pub fn topics(&self) -> Vec<Str> {
         self.ends
@@ -33,6 +42,7 @@ impl Cut {
 /// A cut that waits for the transactions that were open at its beginning. Later transactions do not delay it.
 pub struct PendingCut {
     pub groups: Groups,
+    pub shares: Shares,
     /// When the group offsets were read.
     pub time_ms: i64,
     /// The high watermarks just after that. The cut's ends will be no lower.
@@ -79,7 +89,11 @@ impl PendingCut {
             .await?;
         let mut groups = self.groups.clone();
         clamp(&mut groups, &ends);
-        Ok(Some(Cut { groups, ends }))
+        Ok(Some(Cut {
+            groups,
+            shares: self.shares.clone(),
+            ends,
+        }))
     }
 
     /// Polls, less and less often, for about `period`.
@@ -127,9 +141,9 @@ impl Cluster {
         groups: Option<&Filter>,
     ) -> Result<PendingCut> {
         let time_ms = clock::wall_ms();
-        let mut groups = mirror_retry!(self.retry_timeout(), {
+        let (mut groups, shares) = mirror_retry!(self.retry_timeout(), {
             self.refresh().await?;
-            self.all_group_offsets(groups, topics).await
+            self.offsets_and_shares(groups, topics).await
         })?;
         // An offset is visible only once its transaction is decided, so its output is below these offsets. Its markers may not be.
         let written = mirror_retry!(self.retry_timeout(), {
@@ -144,6 +158,7 @@ impl Cluster {
             .map(|name| (name.clone(), self.topics[&name].id));
         Ok(PendingCut {
             groups,
+            shares,
             time_ms,
             deleted: Vec::new(),
             ids: ids.collect(),

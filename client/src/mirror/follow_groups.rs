@@ -197,7 +197,7 @@ impl Mirror {
 
     /// Commits the offsets that differ in the destination. A cache would miss another copier's commit of an older cut.
     async fn commit_cut(&mut self, survey: &Survey, cut: &Cut) -> Result<Option<Problem>> {
-        let names = Vec::from_iter(cut.groups.keys().cloned());
+        let names = Vec::from_iter(cut.consumer_groups().into_keys());
         let mut result = Ok(None);
         for (group, current) in self
             .destination
@@ -222,6 +222,33 @@ impl Mirror {
                 Ok(_) => {}
                 Err(error) if error.kind == Kind::Retriable => return Err(error.clone()),
                 Err(error) => result = Err(error.clone()),
+            }
+        }
+        match self.copy_shares(cut).await {
+            Ok(None) => result,
+            Ok(Some(group)) => result.map(|_| Some(Cause::GroupInUse.with(format!(
+                "share group {group} has members in the destination; stop them until the promotion, or use --exclude-groups"
+            )))),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Copies a cut's share groups. Returns one that is in use in the destination, and so has kept its offsets.
+    pub(super) async fn copy_shares(&mut self, cut: &Cut) -> Result<Option<Str>> {
+        let mut result = Ok(None);
+        for (group, configs) in &cut.shares {
+            let Some(offsets) = cut.groups.get(group) else {
+                continue;
+            };
+            match self
+                .destination
+                .follow_share(group, offsets, configs.as_ref())
+                .await
+            {
+                Ok(true) => {}
+                Ok(false) => result = result.map(|_| Some(group.clone())),
+                Err(error) if error.kind == Kind::Retriable => return Err(error),
+                Err(error) => result = Err(error),
             }
         }
         result

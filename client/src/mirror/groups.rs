@@ -19,6 +19,7 @@ use highwater_core::{ErrorCode, Offset};
 use super::Filter;
 use super::cluster::{Cluster, Place};
 use super::error::{Error, Result, check};
+use super::shares::Shares;
 use crate::Whom;
 
 const GROUPS_PER_REQUEST: usize = 50;
@@ -35,6 +36,10 @@ pub type Groups = BTreeMap<Str, GroupOffsets>;
 
 pub(super) fn is_active(group: &ListedGroup) -> bool {
     !matches!(&*group.group_state, "Empty" | "Dead")
+}
+
+pub(super) fn is_share(group: &ListedGroup) -> bool {
+    group.protocol_type == "share"
 }
 
 impl Cluster {
@@ -81,14 +86,44 @@ impl Cluster {
         Ok(groups)
     }
 
-    /// Returns the selected groups' offsets in the selected topics.
+    /// Returns the selected consumer groups' offsets in the selected topics.
     pub async fn all_group_offsets(
         &mut self,
         groups: Option<&Filter>,
         topics: &Filter,
     ) -> Result<Groups> {
-        let mut listed = self.list_groups(groups).await?;
-        listed.retain(|_, group| group.protocol_type != "share");
+        let listed = self.list_groups(groups).await?;
+        self.consumer_offsets(listed, topics).await
+    }
+
+    /// Like [`Self::all_group_offsets`], with the share groups too.
+    pub async fn offsets_and_shares(
+        &mut self,
+        groups: Option<&Filter>,
+        topics: &Filter,
+    ) -> Result<(Groups, Shares)> {
+        let (listed, mut found, mut shares) = (
+            self.list_groups(groups).await?,
+            Groups::new(),
+            Shares::new(),
+        );
+        for (name, _) in listed.iter().filter(|(_, group)| is_share(group)) {
+            let offsets = self.share_offsets(name, topics).await?;
+            if !offsets.is_empty() {
+                shares.insert(name.clone(), self.share_configs(name).await?);
+                found.insert(name.clone(), offsets);
+            }
+        }
+        found.extend(self.consumer_offsets(listed, topics).await?);
+        Ok((found, shares))
+    }
+
+    async fn consumer_offsets(
+        &mut self,
+        mut listed: BTreeMap<Str, ListedGroup>,
+        topics: &Filter,
+    ) -> Result<Groups> {
+        listed.retain(|_, group| !is_share(group));
         let mut found = self
             .group_offsets(&Vec::from_iter(listed.into_keys()), topics)
             .await?;

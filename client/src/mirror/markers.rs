@@ -19,7 +19,7 @@ use super::source::{Position, headers};
 /// An offset for each producer id.
 type Producers = Vec<(Offset, i64)>;
 
-pub(super) fn abort(producer: i64, offset: Offset) -> Bytes {
+pub(crate) fn abort(producer: i64, offset: Offset) -> Bytes {
     let marker = Marker {
         committed: false,
         coordinator_epoch: 0,

@@ -13,7 +13,7 @@ use highwater_core::wire::generated::offset_delete_request::{
 use super::back::verified::{COPIED, note};
 use super::cluster::{Cluster, Edge, Offsets};
 use super::error::{Error, Result};
-use super::groups::{GroupOffsets, Groups, is_active};
+use super::groups::{GroupOffsets, Groups, is_active, is_share};
 use super::quiet::only;
 use super::survey::{State, Survey};
 use super::{Filter, Mirror};
@@ -61,9 +61,9 @@ async fn stopped_offsets(cluster: &mut Cluster, group: &Str) -> Result<GroupOffs
     mirror_retry!(cluster.retry_timeout(), {
         cluster.refresh().await?;
         if let Some(listed) = cluster.list_groups(Some(&only(&groups))).await?.get(group) {
-            if listed.protocol_type == "share" {
+            if is_share(listed) {
                 return Err(Error::fatal(format!(
-                    "{group} is a share group, which cannot be moved"
+                    "{group} is a share group, which moves only with the promotion of its topics"
                 )));
             }
             if is_active(listed) {

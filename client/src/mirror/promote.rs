@@ -12,8 +12,9 @@ use super::back::verified::{COPIED, PROMOTED, note};
 use super::cluster::{Cluster, Edge, Offsets, Place, all};
 use super::cut::Cut;
 use super::error::{Error, Kind, Result};
-use super::groups::is_active;
+use super::groups::{is_active, is_share};
 use super::move_group::moved_subject;
+use super::shares::share_warnings;
 use super::survey::{Pair, State, Survey};
 use crate::mirror_retry;
 
@@ -171,15 +172,15 @@ impl Mirror {
         promotion
             .warnings
             .extend(mirror_retry!(timeout, self.reductions(&topics).await)?);
+        let is_promoted = |topic: &str| survey.0.contains_key(topic);
+        promotion
+            .warnings
+            .extend(share_warnings(&last.shares, is_promoted));
         for (name, group) in mirror_retry!(timeout, {
             self.source.refresh().await?;
             self.source.list_groups(groups.as_ref()).await
         })? {
-            if group.protocol_type == "share" {
-                promotion
-                    .warnings
-                    .push(format!("share group {name} is not copied"));
-            } else if is_active(&group) && last.groups.contains_key(&name) {
+            if !is_share(&group) && is_active(&group) && last.groups.contains_key(&name) {
                 promotion.warnings.push(format!("group {name} still has members in the source, whose later commits need `highwater mirror move-group`"));
             }
         }
@@ -336,24 +337,30 @@ impl Mirror {
                     .collect(),
             )
             .await?;
-        for (group, offsets) in &last.groups {
+        for (group, offsets) in &last.consumer_groups() {
             self.destination
                 .commit_copied(group, offsets, &|topic| survey.0[topic].epoch)
                 .await?;
         }
-        Ok(None)
+        Ok(self.copy_shares(last).await?.map(|group| {
+            format!("share group {group} has members in the destination: stop them, or leave it out with --exclude-groups")
+        }))
     }
 
     /// If `is_final`, the last offsets were just copied, so a group can differ only by offsets of its own.
     async fn different_groups(&mut self, last: &Cut, is_final: bool) -> Result<Vec<String>> {
         self.destination.refresh().await?;
-        let copied = self
+        let (names, topics) = (last.consumer_groups().into_keys(), &self.options.topics);
+        let mut copied = self
             .destination
-            .group_offsets(
-                &Vec::from_iter(last.groups.keys().cloned()),
-                &self.options.topics,
-            )
+            .group_offsets(&Vec::from_iter(names), topics)
             .await?;
+        for group in last.shares.keys() {
+            copied.insert(
+                group.clone(),
+                self.destination.share_offsets(group, topics).await?,
+            );
+        }
         let mut different = Vec::new();
         for (group, offsets) in &last.groups {
             let there = |place: &Place| copied[group].get(place).map(|(offset, _)| *offset);

@@ -136,10 +136,14 @@ impl Cluster {
                     self.role
                 )));
             }
-            let mut groups = self.all_group_offsets(groups, &only(topics)).await?;
+            let (mut groups, shares) = self.offsets_and_shares(groups, &only(topics)).await?;
             let ends = self.offsets(&self.places(topics), Edge::LogEnd).await?;
             clamp(&mut groups, &ends);
-            Ok(Cut { groups, ends })
+            Ok(Cut {
+                groups,
+                shares,
+                ends,
+            })
         })
     }
 

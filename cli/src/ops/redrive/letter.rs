@@ -3,7 +3,10 @@
 use std::str::FromStr;
 
 use highwater_batches::Record;
+use highwater_client::mirror::headers;
 use highwater_core::Offset;
+use highwater_core::mirror::source_epoch;
+use highwater_core::records::Header;
 use highwater_core::wire::Uuid;
 
 const PREFIX: &str = "__dlq.";
@@ -42,6 +45,18 @@ pub(super) fn source(letter: &Record) -> Result<Source, String> {
         partition: parsed(letter, "partition")?,
         offset: parsed(letter, "offset")?,
     })
+}
+
+/// Removes the topic id from the dead letters that a mirror or a restore has copied, because the copy of their topic has another id.
+pub(super) fn forget_foreign_ids(letters: &mut [Record], batches: &[u8]) {
+    // A broker writes dead letters without a producer id or a sequence number, so only their copies have this field.
+    let is_copied = |header: &Header| !header.has_producer() && source_epoch(header).is_some();
+    let copied = headers(batches).filter(|(header, _)| is_copied(header));
+    let end = copied.last().map_or(0, |(header, _)| header.end_offset());
+    let name = format!("{PREFIX}errors.topic.id");
+    for letter in letters.iter_mut().filter(|letter| letter.offset < end) {
+        letter.headers.retain(|header| header.name != name);
+    }
 }
 
 /// Returns the original record without a timestamp, or `None` if the dead letter only names it.

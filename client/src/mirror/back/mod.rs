@@ -167,7 +167,7 @@ impl WayBack {
         self.resume().await?;
         self.follow_starts().await?;
         mutant!(WayBackSkipsLastOffsets => return Ok(Vec::new()));
-        self.commit(&last.groups).await
+        self.commit(&last.consumer_groups()).await
     }
 
     /// Forgets where the logs end, because a write may have an unknown outcome.

@@ -37,7 +37,7 @@ impl WayBack {
             if let Some((cut, done)) =
                 pending.take_if(|(cut, _)| result.is_ok() && self.has_reached(cut))
             {
-                let left = self.commit_changes(cut.groups).await;
+                let left = self.commit_changes(cut.consumer_groups()).await;
                 _ = done.send(left.clone());
                 result = left.and(result);
             }
