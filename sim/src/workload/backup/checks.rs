@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `backup-bounds` | The log starts, the log ends and the group's offset are those of `backup describe`. No log start is beyond a requested one. |
 //! | `backup-equal` | Each record is the one that was written at its offset, and is not aborted. |
-//! | `backup-lost` | Each record from the log start on is there, if it was committed before the run began, or is below the cut's last stable offset. |
+//! | `backup-lost` | Each record from the log start on is there, if it was committed before the run began, or is below the cut's `stable` offset. |
 //! | `backup-table` | In a compacted topic, each key has the value of the last such record, or of a later one. |
 //! | `backup-cut` | The group's offset is no older than the run, and all input below it has its output once. |
 //!
@@ -29,23 +29,25 @@ use crate::world::World;
 pub(super) struct Promise {
     confirmed: BTreeSet<Bytes>,
     group_offset: Offset,
+    pub(super) transfers: BTreeSet<usize>,
 }
 
 impl Promise {
-    pub(super) fn new(history: &History) -> Self {
+    pub(super) fn new(history: &History, transfers: BTreeSet<usize>) -> Self {
         let history = history.get();
         Self {
             confirmed: history.confirmed.clone(),
             group_offset: history.group_offset,
+            transfers,
         }
     }
 }
 
 #[derive(PartialEq)]
-struct Restored {
+pub(super) struct Restored {
     start: Offset,
     end: Offset,
-    records: Vec<Record>,
+    pub(super) records: Vec<Record>,
 }
 
 pub(super) struct Checker<'a> {
@@ -81,7 +83,12 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn require(&self, holds: bool, property: &'static str, what: impl FnOnce() -> String) {
+    pub(super) fn require(
+        &self,
+        holds: bool,
+        property: &'static str,
+        what: impl FnOnce() -> String,
+    ) {
         if !holds {
             let what = format!(
                 "cut {}, restored as {}*: {}",
@@ -108,7 +115,7 @@ impl<'a> Checker<'a> {
             .any(|text| text.contains(flaw))
     }
 
-    pub(super) async fn check(mut self, promise: &Promise, is_compacted: bool) {
+    pub(super) async fn check(&mut self, promise: &Promise, is_compacted: bool) {
         let mut outputs = Vec::new();
         for topic in TOPICS {
             let Some(log) = self.log(topic) else {
@@ -119,11 +126,11 @@ impl<'a> Checker<'a> {
                 continue;
             };
             let is_table = is_compacted && topic == STATE;
-            let mut restored = persist!(self.read(topic).await?);
+            let mut restored = persist!(self.read(topic, 0).await?);
             // A read that compaction interrupts can see a value and miss its tombstone, so two must agree.
             let mut is_settled = !is_table;
             while !is_settled {
-                let again = persist!(self.read(topic).await?);
+                let again = persist!(self.read(topic, 0).await?);
                 is_settled = std::mem::replace(&mut restored, again) == restored;
             }
             self.check_written(topic, log, &restored);
@@ -145,22 +152,29 @@ impl<'a> Checker<'a> {
         self.check_group(promise, &outputs).await;
     }
 
-    async fn offset(&mut self, name: &str, when: When) -> Result<Offset> {
-        Ok(self.client.offsets(name, &[0], when).await?[&0])
+    async fn offset(&mut self, name: &str, partition: i32, when: When) -> Result<Offset> {
+        Ok(self.client.offsets(name, &[partition], when).await?[&partition])
+    }
+
+    /// Returns a restored group's offset in a topic's first partition.
+    pub(super) async fn group_offset(&mut self, group: &str, topic: &str) -> Option<Offset> {
+        let [group, topic] = [group, topic].map(|name| format!("{}{name}", self.side));
+        let committed = persist!(self.client.committed(&group).await?);
+        committed.get(&topic)?.get(&0).copied()
     }
 
     /// Fails until the leader has aborted the transactions that are open in the cut.
-    async fn read(&mut self, topic: &str) -> Result<Restored> {
+    pub(super) async fn read(&mut self, topic: &str, partition: i32) -> Result<Restored> {
         let name = format!("{}{topic}", self.side);
         let (start, end) = (
-            self.offset(&name, When::Start).await?,
-            self.offset(&name, When::End).await?,
+            self.offset(&name, partition, When::Start).await?,
+            self.offset(&name, partition, When::End).await?,
         );
         let (mut next, mut records) = (start, Vec::new());
         while next < end {
             let fetched = self
                 .client
-                .fetch(&name, &[(0, next)].into(), Duration::ZERO)
+                .fetch(&name, &[(partition, next)].into(), Duration::ZERO)
                 .await?;
             let fetched = fetched.first().ok_or_else(|| {
                 Error::retriable(format!("{name} is not stable at offset {next} yet"))
@@ -213,10 +227,7 @@ impl<'a> Checker<'a> {
 
     /// Returns the records that the restore must show, unless a later one with the same key replaces them.
     fn required(&self, topic: &'static str, log: &Log, promise: &Promise) -> Vec<Record> {
-        let (history, stable) = (
-            self.history.get(),
-            log.open.values().copied().min().unwrap_or(log.end),
-        );
+        let (history, stable) = (self.history.get(), log.stable());
         let written = history
             .records
             .range((topic, log.start)..(topic, Offset::MAX));
@@ -262,15 +273,7 @@ impl<'a> Checker<'a> {
     }
 
     async fn check_group(&mut self, promise: &Promise, outputs: &[Record]) {
-        let (group, input) = (
-            format!("{}{GROUP}", self.side),
-            format!("{}{INPUT}", self.side),
-        );
-        let committed = persist!(self.client.committed(&group).await?);
-        let offset = committed
-            .get(&input)
-            .and_then(|offsets| offsets.get(&0))
-            .copied();
+        let offset = self.group_offset(GROUP, INPUT).await;
         let stored = self
             .log(INPUT)
             .and_then(|log| log.groups.get(&format!("{SOURCE}{GROUP}")))
@@ -279,7 +282,9 @@ impl<'a> Checker<'a> {
             format!("the group is at {offset:?} instead of {stored:?}")
         });
         let offset = offset.unwrap_or(0);
-        self.require(offset >= promise.group_offset, "backup-cut", || {
+        let is_recent =
+            offset >= promise.group_offset || self.warns_of("keep their earlier offsets");
+        self.require(is_recent, "backup-cut", || {
             format!(
                 "the group is at {offset}, but was at {} before the run",
                 promise.group_offset

@@ -1,18 +1,19 @@
 //! An operator backs an exactly-once application up, expires cuts and restores them, while these commands are killed and overlap.
 //!
 //! The commands are those of `highwater backup` and `highwater restore`, below their arguments and their output. A restore goes to the
-//! same cluster, under a prefix. [`catalog`] checks the store, and [`checks`] the restored topics.
+//! same cluster, under a prefix. [`catalog`] checks the store, and [`checks`] and [`transfers`] the restored topics.
 
 mod catalog;
 mod checks;
 mod store;
+mod transfers;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_client::backup::{
-    self, CreateOptions, Creation, CutName, Restoration, RestoreOptions,
+    self, CreateOptions, Creation, CutName, Restoration, RestoreOptions, TransactionWait,
 };
 use highwater_client::mirror::{Cluster, Overrides, Pace, Result};
 use highwater_client::{Config, mirror_retry};
@@ -27,6 +28,7 @@ use crate::world::World;
 use catalog::Catalog;
 use checks::{Checker, Promise};
 pub(super) use store::DIRECTORY;
+use transfers::Transfers;
 
 /// Precedes the names of the application's topics, group and transactional IDs.
 const SOURCE: &str = "backup.";
@@ -44,10 +46,12 @@ pub(crate) async fn run(world: World, config: Config) {
 async fn operate(world: World, mut config: Config) {
     config.retry_timeout = config.retry_timeout.min(Duration::from_secs(3));
     let is_compacted = create_topics(&config, SOURCE).await;
+    Transfers::create_topics(&config).await;
     let mut application = Application::new(&world, &config, SOURCE, is_compacted);
     let operator = Operator {
         catalog: Catalog::new(&world),
         history: application.history.clone(),
+        transfers: Transfers::default(),
         world,
         config,
         is_compacted,
@@ -61,7 +65,8 @@ async fn operate(world: World, mut config: Config) {
                 application.settle().await;
             }
         };
-        tokio::join!(biased; Box::pin(writing), Box::pin(operator.run_round()));
+        let transferring = operator.transfers.run(&operator.config);
+        tokio::join!(biased; Box::pin(writing), transferring, Box::pin(operator.run_round()));
         let cuts = operator.catalog.check().await;
         if !cuts.is_empty() && draw::percent(25) {
             restores += 1;
@@ -87,6 +92,7 @@ struct Operator {
     config: Config,
     catalog: Catalog,
     history: History,
+    transfers: Transfers,
     is_compacted: bool,
 }
 
@@ -133,14 +139,19 @@ impl Operator {
     }
 
     async fn create(&self) -> Result<()> {
-        let promise = Promise::new(&self.history);
+        let promise = Promise::new(&self.history, self.transfers.confirmed());
         let options = CreateOptions {
             topics: Arc::new(|name| name.starts_with(SOURCE)),
             groups: Some(Arc::new(|name| name.starts_with(SOURCE))),
             is_full: draw::percent(20),
             // Other workloads own the ACLs and the quotas.
             has_access: false,
-            transaction_wait: draw::percent(20).then(|| draw::ms(1..3_000)),
+            transaction_wait: draw::pick(&[
+                TransactionWait::FailAfter(draw::ms(1..3_000)),
+                TransactionWait::LeaveOpenAfter(draw::ms(1..1_000)),
+                TransactionWait::LeaveOpenAfter(Duration::from_secs(120)),
+                TransactionWait::LeaveOpenAfter(Duration::from_secs(120)),
+            ]),
         };
         let mut cluster = self.connect("").await?;
         cluster.pace = Pace::new(draw::percent(20).then_some(2_000));
@@ -183,16 +194,16 @@ impl Operator {
                 return;
             }
         }
-        let checker = Checker::new(
+        let mut checker = Checker::new(
             &self.world,
             &self.config,
             &self.history,
             (cut, &manifest),
             &prefix,
         );
-        checker
-            .check(&self.catalog.promise(cut), self.is_compacted)
-            .await;
+        let promise = self.catalog.promise(cut);
+        checker.check(&promise, self.is_compacted).await;
+        self.transfers.check(&mut checker, &promise.transfers).await;
         events::effect(Feature::Backup);
         self.world.got_on();
     }
