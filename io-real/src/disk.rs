@@ -219,7 +219,6 @@ pub async fn read_file(path: &Path) -> io::Result<Bytes> {
 /// Runs `work` on the blocking pool.
 async fn pooled(doing: &str, path: &Path, work: fn(&Path) -> io::Result<()>) -> io::Result<()> {
     let owned = path.to_path_buf();
-    let done = tokio::task::spawn_blocking(move || work(&owned)).await;
-    done.unwrap_or_else(|stopped| Err(stopped.into()))
-        .map_err(|e| named(doing, path.display(), e))
+    let done = crate::blocking::run(move || work(&owned)).await;
+    done.map_err(|e| named(doing, path.display(), e))
 }

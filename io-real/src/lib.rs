@@ -9,6 +9,7 @@
 //!
 //! This crate is internal to Highwater. Any release may change it.
 
+mod blocking;
 pub mod clock;
 pub mod disk;
 pub mod entropy;

@@ -3,7 +3,7 @@
 mod names;
 
 use std::io::{self, ErrorKind};
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::os::fd::AsRawFd;
 use std::time::Duration;
@@ -266,6 +266,15 @@ pub struct Reader {
 }
 
 impl Reader {
+    /// Returns true if a listener on 127.0.0.1 or ::1 would have got this connection too.
+    pub fn is_to_localhost(&self) -> bool {
+        let localhost = [
+            IpAddr::from(Ipv4Addr::LOCALHOST),
+            Ipv6Addr::LOCALHOST.into(),
+        ];
+        (self.half.local_addr()).is_ok_and(|own| localhost.contains(&own.ip().to_canonical()))
+    }
+
     /// Waits for bytes and appends them, at most as many as `buffer` has spare capacity: reserve first. Returns how
     /// many; 0 means that the peer has closed its sending half. Safe to cancel: no byte is lost.
     ///

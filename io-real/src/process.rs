@@ -120,6 +120,25 @@ pub fn host_name() -> Option<String> {
     (!name.is_empty()).then_some(name)
 }
 
+/// If this is process 1, as in a container, reaps every child from now on: the kernel gives it the orphans of health checks. The process
+/// must not wait for children of its own.
+pub fn reap_orphans() {
+    use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+    if std::process::id() != 1 {
+        return;
+    }
+    crate::task::spawn_pinned("reaper", || async {
+        let mut exits = signal(SignalKind::child()).expect("a SIGCHLD handler");
+        loop {
+            // One signal may stand for several children. nix returns EINVAL for a child that a real-time signal has killed.
+            match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
+                Ok(WaitStatus::StillAlive) | Err(nix::Error::ECHILD) => _ = exits.recv().await,
+                _ => {}
+            }
+        }
+    });
+}
+
 /// Words to stop that come so soon after one another are one: `timeout`, for example, tells the process, and then its group.
 const AT_ONCE: Duration = Duration::from_millis(500);
 

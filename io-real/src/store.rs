@@ -27,6 +27,8 @@ use object_store::{
     GetOptions, GetRange, GetResultPayload, MultipartUpload, ObjectStore, ObjectStoreExt,
 };
 
+use crate::blocking::or_error;
+
 /// The size of a multipart upload's parts, and so the memory that an upload holds. S3 demands at least 5 MiB.
 const PART_BYTES: usize = 8 << 20;
 
@@ -166,7 +168,7 @@ impl Store {
                 ..GetOptions::default()
             },
         );
-        let error = match self.request().get_opts(&path, options).await {
+        let error = match or_error(self.request().get_opts(&path, options)).await? {
             Ok(result) => {
                 return Ok(Download {
                     left: result.range.end - result.range.start,
@@ -182,10 +184,8 @@ impl Store {
         };
         // object_store has no error of its own for a range that is out of bounds.
         let is_short = error.kind() == ErrorKind::Other
-            && self
-                .request()
-                .head(&path)
-                .await
+            && or_error(self.request().head(&path))
+                .await?
                 .is_ok_and(|object| object.size <= range.start);
         Err(if is_short {
             io::Error::new(ErrorKind::UnexpectedEof, format!("{key} is truncated"))
@@ -199,10 +199,9 @@ impl Store {
     /// # Errors
     /// If the store fails. A directory that does not exist is empty.
     pub async fn list(&self, directory: &str) -> io::Result<Vec<Entry>> {
-        let listed = self
-            .request()
-            .list_with_delimiter(Some(&self.path(directory)?))
-            .await
+        let path = self.path(directory)?;
+        let listed = or_error(self.request().list_with_delimiter(Some(&path)))
+            .await?
             .map_err(convert)?;
         let key = |path: &Path| path.as_ref().strip_prefix(&*self.prefix).map(str::to_owned);
         let objects = listed.objects.iter().filter_map(|object| {
@@ -273,7 +272,7 @@ impl Store {
     ) -> io::Result<()> {
         self.request();
         let mut results = client.delete_stream(paths);
-        while let Some(result) = results.next().await {
+        while let Some(result) = or_error(results.next()).await? {
             unless_missing(result.map(drop).map_err(convert))?;
         }
         Ok(())
@@ -311,17 +310,18 @@ impl Upload {
         let multipart = match &mut self.multipart {
             Some(multipart) => multipart,
             none => none.insert(
-                self.store
-                    .upload_request()
-                    .put_multipart(&self.store.path(&self.key)?)
-                    .await
-                    .map_err(convert)?,
+                or_error(
+                    self.store
+                        .upload_request()
+                        .put_multipart(&self.store.path(&self.key)?),
+                )
+                .await?
+                .map_err(convert)?,
             ),
         };
         self.store.request();
-        multipart
-            .put_part(mem::take(&mut self.buffer).into())
-            .await
+        or_error(multipart.put_part(mem::take(&mut self.buffer).into()))
+            .await?
             .map_err(convert)
     }
 
@@ -339,14 +339,10 @@ impl Upload {
             _ => self.store.upload_request(),
         };
         let result = match &mut self.multipart {
-            Some(multipart) => multipart.complete().await,
+            Some(multipart) => or_error(multipart.complete()).await?,
             None => {
-                store
-                    .put(
-                        &self.store.path(&self.key)?,
-                        mem::take(&mut self.buffer).into(),
-                    )
-                    .await
+                let path = self.store.path(&self.key)?;
+                or_error(store.put(&path, mem::take(&mut self.buffer).into())).await?
             }
         };
         result.map(drop).map_err(convert)
@@ -356,7 +352,7 @@ impl Upload {
     pub async fn abort(self) {
         if let Some(mut multipart) = self.multipart {
             self.store.request();
-            let _ = multipart.abort().await;
+            let _ = or_error(multipart.abort()).await;
         }
     }
 }
@@ -408,7 +404,7 @@ impl Download {
                     file.read_exact_at(&mut bytes, position)
                         .map(|()| bytes.into())
                 };
-                return tokio::task::spawn_blocking(read).await?;
+                return crate::blocking::run(read).await;
             }
         };
         let mut bytes = BytesMut::with_capacity(len);

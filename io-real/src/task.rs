@@ -7,6 +7,7 @@ use std::task::Poll;
 use futures_util::future::{AbortHandle, Abortable};
 use tokio::runtime::Builder;
 
+pub use crate::blocking::is_refused_thread;
 use crate::scope::Scope;
 
 /// A running task. Dropping the handle lets the task run on.
@@ -122,10 +123,8 @@ async fn supervise<F: Future<Output = ()>>(future: F) {
 /// # Panics
 /// If the work does.
 pub async fn compute<R: Send + 'static>(work: impl FnOnce() -> R + Send + 'static) -> R {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(done) => done,
-        Err(failed) => std::panic::resume_unwind(failed.into_panic()),
-    }
+    let done = crate::blocking::try_run(work).await;
+    done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 /// Lets the other ready tasks run first.

@@ -4,6 +4,7 @@
 use std::io::{self, Write};
 use std::mem::take;
 use std::panic::PanicHookInfo;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
@@ -165,6 +166,18 @@ impl Log {
     }
 
     fn panicked(&self, panic: &PanicHookInfo<'_>) {
+        static REFUSED_THREADS: AtomicU64 = AtomicU64::new(0);
+        if highwater_io_real::task::is_refused_thread(panic.payload()) {
+            let total = REFUSED_THREADS.fetch_add(1, Ordering::Relaxed) + 1;
+            if total.is_power_of_two() {
+                tracing::warn!(
+                    event = "thread_refused",
+                    total,
+                    "the machine has refused a thread, so the node is slower; raise the limit of processes"
+                );
+            }
+            return;
+        }
         let thread = thread::current();
         let name = thread.name().unwrap_or("unnamed");
         let trace = std::backtrace::Backtrace::capture();

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use nix::errno::Errno;
 use nix::sys::uio::pwritev;
 
-use crate::{named, platform};
+use crate::{blocking, named, platform};
 
 /// Linux takes this many parts in one pwritev(2) (IOV_MAX).
 const MAX_PARTS: usize = 1024;
@@ -60,8 +60,7 @@ impl File {
     /// As [`File::open`].
     pub async fn open_in_background(path: &Path, how: Open) -> io::Result<Self> {
         let path = path.to_path_buf();
-        let opened = tokio::task::spawn_blocking(move || Self::open_blocking(&path, how)).await;
-        opened.unwrap_or_else(|stopped| Err(stopped.into()))
+        blocking::run(move || Self::open_blocking(&path, how)).await
     }
 
     fn open_blocking(path: &Path, how: Open) -> io::Result<Self> {
@@ -154,13 +153,13 @@ impl File {
         position: u64,
     ) -> io::Result<Bytes> {
         let inner = Arc::clone(&self.0);
-        let reading = tokio::task::spawn_blocking(move || {
+        let reading = blocking::run(move || {
             let rest = position + filled as u64;
             let read = read_whole(&inner.file, &mut bytes[filled..], rest)?;
             bytes.truncate(filled + read);
             Ok(bytes.into())
         });
-        let read: io::Result<Bytes> = reading.await.unwrap_or_else(|e| Err(e.into()));
+        let read: io::Result<Bytes> = reading.await;
         read.map_err(|e| self.failed("read", e))
     }
 
@@ -171,10 +170,8 @@ impl File {
     /// If the device has failed.
     pub async fn read_stored(&self, position: u64, len: usize) -> io::Result<Bytes> {
         let inner = Arc::clone(&self.0);
-        let read =
-            tokio::task::spawn_blocking(move || read_direct(&inner.file, position, len)).await;
-        read.unwrap_or_else(|stopped| Err(stopped.into()))
-            .map_err(|e| self.failed("read", e))
+        let read = blocking::run(move || read_direct(&inner.file, position, len)).await;
+        read.map_err(|e| self.failed("read", e))
     }
 
     /// Returns true if both ends of a range are in the page cache.
@@ -194,7 +191,7 @@ impl File {
     )]
     pub(crate) async fn warm(&self, position: u64, len: u64) -> io::Result<()> {
         let inner = Arc::clone(&self.0);
-        let reading = tokio::task::spawn_blocking(move || {
+        let reading = blocking::run(move || {
             let mut scratch = vec![0; UNASKED];
             let (mut at, end) = (position, position + len);
             while at < end {
@@ -205,7 +202,7 @@ impl File {
             }
             Ok(())
         });
-        reading.await.unwrap_or_else(|stopped| Err(stopped.into()))
+        reading.await
     }
 
     /// Writes `parts` one after another from `position` on; a gap before it reads as zeros. Durable after
@@ -281,9 +278,8 @@ impl File {
     /// read, and a later sync may succeed without having saved it: never try again over the same bytes.
     pub async fn sync(&self) -> io::Result<()> {
         let inner = Arc::clone(&self.0);
-        let done = tokio::task::spawn_blocking(move || platform::sync(&inner.file)).await;
-        done.unwrap_or_else(|stopped| Err(stopped.into()))
-            .map_err(|e| self.failed("sync", e))
+        let done = blocking::run(move || platform::sync(&inner.file)).await;
+        done.map_err(|e| self.failed("sync", e))
     }
 
     /// As [`File::sync`], but on the calling thread, whose other tasks wait.

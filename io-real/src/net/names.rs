@@ -25,15 +25,15 @@ pub(super) async fn look_up(address: &str) -> io::Result<Vec<SocketAddr>> {
     let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let (last, name) = (known().get(address).cloned(), address.to_owned());
     // A slow answer still serves the next caller.
-    let lookup = tokio::task::spawn_blocking(move || {
+    let lookup = crate::blocking::run(move || {
         let found = name.to_socket_addrs().map(Vec::from_iter);
         or_last_known(&mut known(), &name, found)
     });
     match last {
         Some(last) => tokio::time::timeout(MAX_WAIT, lookup)
             .await
-            .unwrap_or(Ok(Ok(last)))?,
-        None => lookup.await?,
+            .unwrap_or(Ok(last)),
+        None => lookup.await,
     }
 }
 

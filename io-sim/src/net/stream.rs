@@ -179,6 +179,11 @@ pub struct Reader {
 }
 
 impl Reader {
+    /// Returns false, because simulated clients run on other machines.
+    pub fn is_to_localhost(&self) -> bool {
+        false
+    }
+
     /// As [`Reader::read`]. A real socket uses `expected` to wake less often.
     ///
     /// # Errors
