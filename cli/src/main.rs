@@ -166,7 +166,7 @@ impl Node {
 }
 
 fn main() -> ExitCode {
-    let words = Vec::from_iter(std::env::args_os());
+    let words = image::with_default_arguments(Vec::from_iter(std::env::args_os()));
     let done =
         kafka_tools::run(&words).unwrap_or_else(|| match Node::asked_for(words.iter().cloned()) {
             Some(node) => start::start(node),
@@ -186,6 +186,9 @@ fn main() -> ExitCode {
 
 /// In the image, whose entry point is this binary, runs a command such as `sh -c ...`. Our own commands, such as `test`, take precedence.
 fn exec_other_program(words: &[OsString]) -> Result<(), Failure> {
+    if let Some(why) = image::redpanda::refusal(words) {
+        return Err(Failure::Said(why).escaped());
+    }
     match words.get(1).and_then(|word| word.to_str()) {
         Some(word)
             if !word.starts_with('-')
@@ -214,6 +217,13 @@ fn parse(words: Vec<OsString>) -> Cli {
 }
 
 fn run(cli: Cli) -> Result<(), Failure> {
+    // A node does this itself, and the other two wait for children of their own.
+    if !matches!(
+        cli.command,
+        None | Some(Command::Start(_) | Command::Sandbox(_) | Command::Test(_))
+    ) {
+        highwater_io_real::process::reap_orphans();
+    }
     let done = match cli.command {
         None => return start::start(cli.start),
         Some(Command::Start(command)) => return start::start(command.into()),

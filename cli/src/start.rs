@@ -72,7 +72,11 @@ pub(crate) fn start(start: Start) -> Result<(), Failure> {
             tracing::error!(event = "node_failed", "{why}");
             log.finish();
         } else {
-            log.last_words(&format!("highwater: {why}"));
+            // Each line is one refusal.
+            log.last_words(&format!(
+                "highwater: {}",
+                why.replace('\n', "\nhighwater: ")
+            ));
         }
         Failure::Told
     })
@@ -85,6 +89,9 @@ fn run(start: Start) -> Result<(), String> {
     let is_first_steps = start.sources.is_flags_only();
     let mut settings = start.sources.read().map_err(|error| error.to_string())?;
     settings.metrics_listen = start.metrics.or(settings.metrics_listen);
+    if image::is_inside() {
+        image::check_mounts(&mut settings);
+    }
     if start.console.is_enabled() && !settings.config.is_broker {
         return Err(
             "--console needs the broker role, because the console is a client of this node"
@@ -102,9 +109,12 @@ fn run(start: Start) -> Result<(), String> {
                 .advertised(listener, 0)
                 .map_err(|error| error.to_string())?;
         }
+        highwater_io_real::process::run(highwater::preflight(&settings))
+            .map_err(|error| error.to_string())?;
         let _ = writeln!(std::io::stdout(), "the settings are valid");
         return Ok(());
     }
+    highwater_io_real::process::reap_orphans();
     highwater_io_real::process::hide_new_files_from_others();
     let (data, flush) = (settings.data.clone(), settings.config.flush);
     // Binding first reports a bad option before the node has joined its cluster.

@@ -36,6 +36,10 @@ pub type Request = hyper::Request<Option<Bytes>>;
 /// A response. Its extensions are dropped only when it has been written, so they can hold a permit.
 pub type Response = hyper::Response<String>;
 
+/// An extension of each request that was sent to 127.0.0.1 or ::1.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ToLocalhost;
+
 /// The bounds of a server.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -126,8 +130,16 @@ async fn accept(
         let flag = Arc::new(AtomicBool::new(false));
         let has_request = Arc::downgrade(&flag);
         let task = task::spawn(async move {
+            let to_localhost = reader.is_to_localhost().then_some(ToLocalhost);
             let halves = (Reader::new(Socket(reader)), Writer::new(Socket(writer)));
-            let served = exchange(halves, tls.as_deref(), &limits, &*service, &flag);
+            let served = exchange(
+                halves,
+                to_localhost,
+                tls.as_deref(),
+                &limits,
+                &*service,
+                &flag,
+            );
             if let Err(error) = within(limits.max_duration, served).await {
                 service.on_connection_error(peer, &error);
             }
@@ -139,6 +151,7 @@ async fn accept(
 
 async fn exchange(
     (mut reader, mut writer): (Reader, Writer),
+    to_localhost: Option<ToLocalhost>,
     tls: Option<&Tls>,
     limits: &Limits,
     service: &dyn Service,
@@ -149,7 +162,10 @@ async fn exchange(
         within(limits.read_timeout, handshake).await?;
     }
     let extensions = Mutex::new(None);
-    let respond = service_fn(|request| {
+    let respond = service_fn(|mut request: hyper::Request<Incoming>| {
+        if let Some(mark) = to_localhost {
+            request.extensions_mut().insert(mark);
+        }
         let extensions = &extensions;
         async move {
             let request = read_body(request, limits.max_body_bytes).await;

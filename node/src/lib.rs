@@ -35,7 +35,7 @@ pub use config::properties::Properties;
 pub use config::security::SecuritySettings;
 pub use config::settings::{Listener, MaxConnections, RemoteSettings, Settings, SettingsError};
 pub use embedded::Embedded;
-pub use quorum::{Recovered, Recovery, RecoveryKind, journals_agree, recover};
+pub use quorum::{Recovered, Recovery, RecoveryKind, journals_agree, preflight, recover};
 pub use run::{run, run_embedded};
 pub use storage::Journaled;
 #[cfg(simulated)]

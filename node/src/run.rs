@@ -20,9 +20,9 @@ use crate::io::{clock, entropy, net, process, task};
 use crate::monitoring::{self, Others, View};
 use crate::network::connection_limits::ConnectionLimits;
 use crate::network::listeners::Listeners;
-use crate::network::security;
+use crate::network::{initial_topics, security};
 use crate::peers::{Addresses, Arrivals, FrameEvent, FrameLines, Peers};
-use crate::quorum::{Channels, Quorum, older_cluster, voter_directory};
+use crate::quorum::{Channels, Quorum, older_cluster, preflight, voter_directory};
 use crate::runtime::Sender;
 use crate::runtime::time::within;
 use crate::shard::{Event, Own, Shard};
@@ -101,6 +101,7 @@ async fn run_node(
         .without_threads(2 * network_threads.unwrap_or(0));
     // Who starts a node twice is not helped by another port. The folder is claimed later: wrong addresses are to leave none behind.
     claim::check_free(&settings.data).await?;
+    preflight(&settings).await?;
     let store = open_store(&settings)?;
     let (bound, advertised) = bind(&settings).await?;
     announce(&settings, &bound, &advertised, descriptors);
@@ -256,6 +257,7 @@ async fn run_node(
         shard: Sender::new(&events, Event::Look),
         others: Mutex::new(others),
         tls: settings.security.metrics.clone(),
+        are_metrics_local: settings.security.are_metrics_local,
     };
     let _operators = monitoring::serve(metrics_bound, view).await?;
     let serve = async {
@@ -266,6 +268,13 @@ async fn run_node(
         {
             return std::future::pending().await;
         }
+        // Before clients are let in, because a producer would create a missing topic with the defaults.
+        let requests = Sender::new(&events, Event::Network);
+        if settings.config.is_broker
+            && let Err(error) = initial_topics::create(&settings, &requests).await
+        {
+            return error;
+        }
         let (bound, addresses): (Vec<_>, Vec<_>) = bound.into_iter().unzip();
         let listeners = bound.into_iter().map(net::Bound::listen).collect();
         let listeners: Vec<net::Listener> = match listeners {
@@ -275,6 +284,10 @@ async fn run_node(
         counts.open.store(true, Ordering::Relaxed);
         if !settings.config.is_broker {
             _ = ready.send(peer_address.unwrap_or_default());
+            // The brokers may wait for this node to be ready.
+            if let Err(error) = initial_topics::create(&settings, &requests).await {
+                return error;
+            }
             return std::future::pending().await;
         }
         _ = ready.send(addresses.join(","));

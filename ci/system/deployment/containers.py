@@ -160,6 +160,7 @@ class Container(Node):
         line: str = self._first_line(60)
         if not line.startswith("ready "):
             raise Failed(f"{self.data.name} did not start; its log ends with\n{self.said()[-2000:]}")
+        assert "Kafka Server started" in self._first_line(60), "Testcontainers' Rust module waits for this on stdout"
         return line.strip()
 
     def exec(self, *command: str) -> list[str]:

@@ -17,6 +17,17 @@ def tools() -> None:
         apt(program, package)
 
 
+def refuses_unused_mounts(machine: Machine, directory: pathlib.Path, namespace: pathlib.Path) -> None:
+    data, other = directory / "new", directory / "other"
+    for path in data, other:
+        path.mkdir()
+        path.chmod(0o777)
+    mounts = {VOLUME: (data, "rw"), "/kafka": (other, "rw")}
+    done = attempt(*Container(machine, directory / "refused", namespace, mounts, variables={"CUSTOM_INIT_SCRIPT": "true"}).command())
+    assert done.returncode == 1 and "KAFKA_LOG_DIRS=/kafka" in done.stderr and "runs no init scripts" in done.stderr, done.stderr
+    assert not [*data.iterdir(), *other.iterdir()]
+
+
 def check(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
     image, binary = machine.image, machine.binary
     assert (image.root / "usr/local/bin/highwater").read_bytes() == binary.read_bytes()
@@ -38,11 +49,14 @@ def check(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
                 node.ready_line()
                 assert re.search(r"^Uid:(\s+10001){4}$", run(*node.exec("cat", "/proc/1/status")), re.M)
                 eventually("the health check passes", lambda: attempt(*node.exec(*json.loads(health_check))).returncode == 0, pause=0.2)
+                orphan = run(*node.exec("sh", "-c", "sleep 0.1 >/dev/null & echo $!")).strip()
+                eventually("process 1 reaps an orphan", lambda pid=orphan: pid not in run(*node.exec("ls", "/proc")).split(), pause=0.2)
                 run(*client, "produce", "greetings", stdin="hello\n")
                 assert run(*client, "consume", "greetings") == expected
                 node.close()
         finally:
             node.kill()
+        refuses_unused_mounts(machine, directory, namespace)
     assert "config_warning" not in node.said(), node.said()
     assert {file.stat().st_uid for file in volume.rglob("*")} == {10001}
     return {"image_bytes": machine.archive.stat().st_size}

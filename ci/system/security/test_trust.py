@@ -121,12 +121,15 @@ def test_a_provider_supplies_the_password_of_a_node_and_of_the_command_line(bina
         assert done.returncode == 0, done.stderr
 
 
-def test_a_jaas_file_is_expanded_and_takes_precedence_as_in_java(binary, tmp_path):
+def test_a_jaas_file_is_expanded_and_an_entry_that_it_would_override_is_refused(binary, tmp_path):
     file = tmp_path / "jaas.conf"
     file.write_text(f'KafkaServer {{ {PLAIN} user_admin="${{admin.password}}"; }};')
     retired = f'{PLAIN} user_admin="retired";'
-    settings = {"sasl.enabled.mechanisms": "PLAIN", "java.security.auth.login.config": file, "sasl.jaas.config": retired}
+    settings = {"sasl.enabled.mechanisms": "PLAIN", "java.security.auth.login.config": file}
     with mock.patch.dict(os.environ, KAFKA_OPTS="-Dadmin.password=right"), running(binary, tmp_path, "SASL_PLAINTEXT", settings) as node:
-        assert [logs_in(node, password) for password in ("right", "${admin.password}", "retired")] == [True, False, False]
+        assert [logs_in(node, password) for password in ("right", "${admin.password}")] == [True, False]
+        command = [*node.command(), "--check", "--override", f"sasl.jaas.config={retired}"]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+        assert done.returncode == 1 and "no effect beside the JAAS file" in done.stderr
     done = subprocess.run([*node.command(), "--check"], capture_output=True, text=True, timeout=60)
     assert done.returncode == 1 and "user_admin has a placeholder" in done.stderr

@@ -74,10 +74,7 @@ impl Sources {
         }
         let mut properties = self.merge()?;
         resolve_connection_limits(&mut properties)?;
-        let (settings, mut warnings) = properties.into_settings(&host_name())?;
-        if image::is_inside() {
-            warnings.extend(image::check_data_directory(&settings.data));
-        }
+        let (settings, warnings) = properties.into_settings(&host_name())?;
         for warning in warnings {
             tracing::warn!(event = "config_warning", "{warning}");
         }
@@ -124,6 +121,9 @@ impl Sources {
         }
         if has_image_defaults {
             image::complete(&mut properties)?;
+        }
+        if image::is_inside() {
+            image::protect_metrics(&mut properties);
         }
         if self.environment {
             properties.derive_listeners();

@@ -1,11 +1,13 @@
-//! Kafka's broker settings. An existing `server.properties` starts a node, unless it has a typo or a security
-//! setting that Highwater cannot honour. Other unsupported keys cause a warning.
+//! Kafka's broker settings. An existing `server.properties` starts a node, unless it has a typo, or a setting
+//! that is not applied and [seems to matter](ignored). Other unsupported keys cause a warning.
 //!
 //! A message about a key begins with that key, so that [`Properties`] can add its file and line, or its variable.
 
 mod cluster;
+mod community_images;
 mod consumer_groups;
 mod environment;
+mod ignored;
 mod images;
 mod keys;
 mod listeners;
@@ -67,6 +69,7 @@ fn settings(
     security::settings(&system, &mut settings, warnings)?;
     remote::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);
+    ignored::check(pairs, &settings)?;
     Ok(settings)
 }
 

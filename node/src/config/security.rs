@@ -15,9 +15,13 @@ pub struct SecuritySettings {
     /// By the name of a client listener.
     pub(crate) clients: BTreeMap<String, ListenerSecurity>,
     pub(crate) controller: ListenerSecurity,
+    /// The controller listener is bound to 127.0.0.1, because it lacks the login that clients need.
+    pub(crate) is_controller_confined: bool,
     /// For connections to the controller listeners of other nodes.
     pub(crate) peers: ClientSecurity,
     pub(crate) metrics: Option<Arc<Tls>>,
+    /// `/metrics` is served only on 127.0.0.1 and ::1.
+    pub(crate) are_metrics_local: bool,
     /// For the object store, if it has a trust store.
     pub(crate) store: Option<Arc<Tls>>,
 }

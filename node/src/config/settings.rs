@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::{BrokerId, Config, FlushPolicy};
 use highwater_security::Keys;
 use highwater_security::tls::{Role, Tls};
@@ -17,6 +18,9 @@ pub(crate) const CONNECT_TIMEOUT_MS: u32 = 1_000;
 
 /// The default of `log.journal.bytes`.
 pub(crate) const DEFAULT_JOURNAL_BYTES: u64 = 1 << 30;
+
+/// The key with which the operator accepts a controller listener that does not authenticate.
+pub(crate) const ALLOW_UNPROTECTED: &str = "controller.listener.allow.unprotected";
 
 /// A listener for clients (KIP-103).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -160,6 +164,10 @@ pub struct Settings {
     pub journal_bytes: u64,
     /// Tiered storage.
     pub remote: RemoteSettings,
+    /// `KAFKA_CREATE_TOPICS`: the topics to create at each start, unless they exist.
+    pub initial_topics: Vec<CreatableTopic>,
+    /// Why the node must not found a data directory, each with its cure. With an existing directory these are warnings.
+    pub founding_refusals: Vec<String>,
     /// Whether the shard checks the whole of its node after every few turns, and panics at what does not hold. For
     /// simulations: it costs a walk over all partitions.
     pub deep_checks: bool,
@@ -244,6 +252,8 @@ impl Settings {
             io_thread_min_bytes: 32 << 10,
             journal_bytes: DEFAULT_JOURNAL_BYTES,
             remote: RemoteSettings::default(),
+            initial_topics: Vec::new(),
+            founding_refusals: Vec::new(),
             deep_checks: false,
             witness: None,
         }

@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use super::View;
 use super::format::Format;
 use crate::http::header::{ACCEPT, ALLOW, HeaderValue};
-use crate::http::{self, Limits, Method, Request, Response, Service, StatusCode};
+use crate::http::{self, Limits, Method, Request, Response, Service, StatusCode, ToLocalhost};
 use crate::io::net;
 
 pub(super) const LIMITS: Limits = Limits {
@@ -54,6 +54,15 @@ impl Endpoint {
             return self.reject(StatusCode::METHOD_NOT_ALLOWED, "");
         }
         match request.uri().path() {
+            "/metrics"
+                if self.view.are_metrics_local
+                    && request.extensions().get::<ToLocalhost>().is_none() =>
+            {
+                text(
+                    StatusCode::FORBIDDEN,
+                    "The metrics name topics and groups that ACLs hide. To serve them to other hosts, set metrics.allow.unprotected=true.",
+                )
+            }
             "/metrics" => {
                 let accept = request.headers().get(ACCEPT).map(HeaderValue::as_bytes);
                 let accept = String::from_utf8_lossy(accept.unwrap_or_default());

@@ -57,6 +57,8 @@ pub(crate) struct View {
     pub(crate) others: Mutex<Others>,
     /// Set if the endpoint serves HTTPS.
     pub(crate) tls: Option<Arc<Tls>>,
+    /// `/metrics` is served only on 127.0.0.1 and ::1.
+    pub(crate) are_metrics_local: bool,
 }
 
 /// The door, which is open until this is dropped.
@@ -144,6 +146,7 @@ mod tests {
             shard,
             others: Mutex::new(Others::new(Addresses::new(1, &BTreeMap::new()), 1)),
             tls: None,
+            are_metrics_local: false,
         };
         (view, inbox)
     }
@@ -165,6 +168,37 @@ mod tests {
             let mut answer = bytes::BytesMut::with_capacity(100);
             let read = within(Duration::from_secs(1), reader.read(&mut answer)).await;
             assert!(read.is_ok_and(|bytes| bytes > 0), "others say nothing");
+        });
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", not(simulated)))]
+    fn local_metrics_are_served_only_on_localhost() {
+        process::run(async {
+            for (host, path, status) in [
+                ("127.0.0.2", "/metrics", "403"),
+                // The others reach the shard, which has stopped.
+                ("127.0.0.1", "/metrics", "503"),
+                ("127.0.0.2", "/health", "503"),
+                ("127.0.0.2", "/ready", "503"),
+            ] {
+                let bound = net::bind(&format!("{host}:0")).await.expect("an address");
+                let address = bound.local_addr().expect("an address").to_string();
+                let view = View {
+                    are_metrics_local: true,
+                    ..view().0
+                };
+                let _open = serve(Some(bound), view).await.expect("it is served");
+                let (mut reader, mut writer) = net::connect(&address).await.expect("a connection");
+                let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
+                writer
+                    .write_all(request.as_bytes(), false)
+                    .await
+                    .expect("it is read");
+                let mut response = bytes::BytesMut::with_capacity(4096);
+                while reader.read(&mut response).await.expect("no reset") > 0 {}
+                assert_eq!(&response[9..12], status.as_bytes(), "{host}{path}");
+            }
         });
     }
 

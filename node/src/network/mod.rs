@@ -7,6 +7,7 @@
 pub(crate) mod connection;
 pub(crate) mod connection_limits;
 pub(crate) mod fetch_files;
+pub(crate) mod initial_topics;
 mod joined_writer;
 pub(crate) mod listeners;
 pub(crate) mod response;

@@ -7,6 +7,7 @@ pub(crate) mod former;
 mod journal;
 mod members;
 pub(crate) mod older_cluster;
+mod preflight;
 mod recover;
 #[cfg(all(test, simulated))]
 mod tests;
@@ -32,6 +33,7 @@ pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
 use members::MemberLog;
 pub(crate) use members::voter_directory;
+pub use preflight::preflight;
 pub use recover::{Recovered, Recovery, RecoveryKind, recover};
 
 /// What the voter reports.

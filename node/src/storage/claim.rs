@@ -50,6 +50,11 @@ pub(crate) async fn check_free(data: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns true if a node has claimed the directory before.
+pub(crate) async fn is_founded(data: &Path) -> io::Result<bool> {
+    disk::exists(&data.join(MARKER)).await
+}
+
 async fn lock(data: &Path) -> io::Result<disk::Lock> {
     let lock = disk::lock(&data.join(LOCK)).await;
     // Kafka's directory belongs to Kafka's user. A permission error would lead the operator to take it away from Kafka.

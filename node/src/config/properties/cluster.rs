@@ -58,7 +58,64 @@ pub(super) fn settings(
     }
     settings.config.rack_aware_fetch = is_rack_aware(pairs, warnings);
     timeouts(pairs, settings)?;
-    replication(pairs, settings, expected_brokers(settings), warnings)
+    replication(pairs, settings, expected_brokers(settings), warnings)?;
+    if pairs
+        .get("zookeeper.connect")
+        .is_some_and(|servers| !servers.is_empty())
+        && settings.is_standalone()
+        && let Some(sign) = sign_of_other_brokers(pairs, settings)
+    {
+        settings.founding_refusals.push(format!(
+            "this broker seems to be one of several that share a ZooKeeper, because {sign}. Highwater does not use ZooKeeper, so each \
+             would be a cluster of its own. Name the controllers in controller.quorum.voters (KAFKA_CONTROLLER_QUORUM_VOTERS), or, if this \
+             is the only broker, remove zookeeper.connect (KAFKA_ZOOKEEPER_CONNECT or ZOOKEEPER_CONNECT); see docs/containers.md#zookeeper"
+        ));
+    }
+    Ok(())
+}
+
+/// Returns what suggests that a file for ZooKeeper is not that of the only broker. It errs towards a refusal, whose cure is one line.
+fn sign_of_other_brokers(pairs: &Pairs, settings: &Settings) -> Option<String> {
+    let id = settings.config.broker.0;
+    // The usual first numbers. ZooKeeper's generated ids begin at 1001.
+    if ![0, 1, 101, 1001].contains(&id) {
+        return Some(format!("its id is {id}"));
+    }
+    let is_above_one = |number: &str| number.parse().is_ok_and(|number: u32| number > 1);
+    let mut keys = [
+        "default.replication.factor",
+        "min.insync.replicas",
+        "offsets.topic.replication.factor",
+        "transaction.state.log.replication.factor",
+    ]
+    .into_iter();
+    if let Some(key) = keys.find(|key| pairs.get(*key).is_some_and(|value| is_above_one(value))) {
+        return Some(format!("{key} is {}", pairs[key]));
+    }
+    // The second broker of Kafka's own tutorial.
+    if let (1, [only]) = (id, &settings.listeners[..])
+        && only.name == "PLAINTEXT"
+        && only
+            .advertise
+            .as_ref()
+            .unwrap_or(&only.listen)
+            .ends_with(":9093")
+    {
+        return Some("its port is 9093".to_owned());
+    }
+    // Brokers that are numbered from 0, or have no ids, differ in their names: kafka-0 or kafka2.
+    let advertised =
+        (settings.listeners.iter()).filter_map(|listener| listener.advertise.as_deref());
+    let mut names = advertised.filter_map(|address| address.split(['.', ':']).next());
+    let name = names.find(|name| {
+        let stem = name.trim_end_matches(|c: char| c.is_ascii_digit());
+        let is_word = !stem.is_empty() && !stem.contains(|c: char| c.is_ascii_digit());
+        matches!(
+            (is_word, name[stem.len()..].parse::<u8>(), id),
+            (true, Ok(2..10), _) | (true, Ok(0), 0)
+        )
+    })?;
+    Some(format!("its name is {name}"))
 }
 
 /// Returns the number of brokers that the cluster may be complete with. Only a file that lists this broker among the voters tells it.

@@ -7,31 +7,72 @@ use std::path::Path;
 
 use highwater_security::{Keys, Protocol};
 
+use super::environment::JAAS_FILE;
 use super::providers::read_secret;
-use super::{Pairs, cluster, error, listeners};
+use super::{Pairs, cluster, error, keys, listeners};
 use crate::config::settings::SettingsError;
 
 const SECRETS: &str = "/etc/kafka/secrets";
 
 /// Bitnami's script copies the first directory to the second.
-const BITNAMI_CERTIFICATES: [&str; 2] = [
-    "/bitnami/kafka/config/certs",
-    "/opt/bitnami/kafka/config/certs",
-];
+const BITNAMI_CONFIG: [&str; 2] = ["/bitnami/kafka/config", "/opt/bitnami/kafka/config"];
+
+const MECHANISMS: &str = "sasl.enabled.mechanisms";
+const BITNAMI_MECHANISMS: &str = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
 
 const MODULES: &str = "org.apache.kafka.common.security";
 
-pub(super) fn translate(pairs: &mut Pairs) -> Result<(), SettingsError> {
+/// `is_bitnamis` is true if other variables show that the file is written for Bitnami's image.
+pub(super) fn translate(pairs: &mut Pairs, is_bitnamis: bool) -> Result<(), SettingsError> {
     let all = listeners::with_protocols(pairs);
+    restore_underscores(pairs, &all);
+    let bitnami_path = |name| {
+        let [mounted, copied] = BITNAMI_CONFIG.map(|directory| Path::new(directory).join(name));
+        if mounted.exists() { mounted } else { copied }
+    };
     if all.iter().any(|(_, protocol)| protocol.has_tls) {
         secret_files(pairs, Path::new(SECRETS))?;
-        let [mounted, copied] = BITNAMI_CERTIFICATES.map(Path::new);
-        bitnami_tls(pairs, &all, if mounted.is_dir() { mounted } else { copied })?;
+        bitnami_tls(pairs, &all, &bitnami_path("certs"), is_bitnamis)?;
     }
     if all.iter().any(|(_, protocol)| protocol.has_sasl) {
         bitnami_users(pairs, &all)?;
+        bitnami_jaas_file(pairs, &bitnami_path("kafka_jaas.conf"));
     }
     Ok(())
+}
+
+/// Renames `listener.name.sasl.ssl.KEY` to `listener.name.sasl_ssl.KEY`. Bitnami's variables have one underscore there.
+fn restore_underscores(pairs: &mut Pairs, all: &[(String, Protocol)]) {
+    for (name, _) in all.iter().filter(|(name, _)| name.contains('_')) {
+        let dotted = format!("listener.name.{}.", name.replace('_', "."));
+        for key in Vec::from_iter(pairs.keys().cloned()) {
+            let Some(rest) = key.strip_prefix(&dotted) else {
+                continue;
+            };
+            let renamed = format!("listener.name.{name}.{rest}");
+            // The prefix also fits the ssl.* keys of a listener named SASL.
+            if keys::of_listener(&renamed).is_some_and(|(_, key)| keys::is_known(key))
+                && !pairs.contains_key(&renamed)
+                && let Some(value) = pairs.remove(&key)
+            {
+                pairs.insert(renamed, value);
+            }
+        }
+    }
+}
+
+/// Bitnami's image passes this file to Java. The entries that it generates from the user variables take precedence.
+fn bitnami_jaas_file(pairs: &mut Pairs, file: &Path) {
+    let is_replaced_by_file = |key: &String| {
+        let listener = keys::of_listener(key).map(|(name, _)| format!("listener.name.{name}."));
+        key.strip_prefix(&listener.unwrap_or_default()) == Some("sasl.jaas.config")
+    };
+    if file.is_file()
+        && !pairs.keys().any(is_replaced_by_file)
+        && set_default(pairs, JAAS_FILE, file.display().to_string())
+    {
+        set_default(pairs, MECHANISMS, BITNAMI_MECHANISMS);
+    }
 }
 
 fn take(pairs: &mut Pairs, key: &str) -> Option<String> {
@@ -82,6 +123,7 @@ fn bitnami_tls(
     pairs: &mut Pairs,
     all: &[(String, Protocol)],
     directory: &Path,
+    is_bitnamis: bool,
 ) -> Result<(), SettingsError> {
     for (name, _) in all.iter().filter(|(_, protocol)| protocol.has_tls) {
         if let Some(value) = take(
@@ -102,18 +144,42 @@ fn bitnami_tls(
         "certificate.password",
     ]
     .map(|key| take(pairs, key));
-    if given.iter().all(Option::is_none) {
+    let selects_stores = given.iter().any(Option::is_some);
+    if !selects_stores && !is_bitnamis {
         return Ok(());
     }
     let [kind, client_auth, trust_store, password] = given;
     let is_pem = kind.is_some_and(|kind| kind.eq_ignore_ascii_case("PEM"));
     let path = |name: &str| directory.join(name).display().to_string();
-    set_default(
-        pairs,
-        "ssl.client.auth",
-        client_auth.as_deref().unwrap_or("required"),
-    );
-    if !pairs.contains_key("ssl.truststore.certificates") {
+    let other = pairs.get("ssl.client.auth");
+    if client_auth.as_deref() == Some("required")
+        && other.is_some_and(|other| !other.eq_ignore_ascii_case("required"))
+    {
+        return error("tls.client.auth=required would be ignored, because ssl.client.auth has another value: remove one of them".to_owned());
+    }
+    // The key has no effect on a SASL_SSL listener.
+    let mut plain = all
+        .iter()
+        .filter(|(_, protocol)| protocol.has_tls && !protocol.has_sasl);
+    let default = plain.clone().next().map(|_| "required");
+    let is_set_here = (client_auth.as_deref().or(default))
+        .is_some_and(|value| set_default(pairs, "ssl.client.auth", value));
+    if !selects_stores && !directory.join("kafka.truststore.jks").exists() {
+        let lacks_trust = |name: &str| {
+            let own = Keys::of_listener(pairs, name);
+            own.get("ssl.client.auth") == Some("required")
+                && own
+                    .get("ssl.truststore.location")
+                    .or_else(|| own.get("ssl.truststore.certificates"))
+                    .is_none()
+        };
+        if is_set_here && let Some((name, _)) = plain.find(|(name, _)| lacks_trust(name)) {
+            return error(format!(
+                "as in Bitnami's image, the listener {name} requires client certificates, but it has no trust store: set \
+                 KAFKA_CFG_SSL_TRUSTSTORE_LOCATION, or KAFKA_CFG_SSL_CLIENT_AUTH=none"
+            ));
+        }
+    } else if !pairs.contains_key("ssl.truststore.certificates") {
         let default = if is_pem {
             "kafka.truststore.pem"
         } else {
@@ -136,7 +202,7 @@ fn bitnami_tls(
                 .or_else(|why| error(format!("tls.type: {}: {why}", path(name))))?;
             set_default(pairs, &format!("ssl.keystore.{key}"), text);
         }
-    } else if !has_key_store {
+    } else if !has_key_store && (selects_stores || directory.join("kafka.keystore.jks").exists()) {
         set_default(pairs, "ssl.keystore.location", path("kafka.keystore.jks"));
     }
     for (secret, password) in ["key", "keystore", "truststore"]
@@ -169,13 +235,12 @@ fn accounts(
 }
 
 fn bitnami_users(pairs: &mut Pairs, all: &[(String, Protocol)]) -> Result<(), SettingsError> {
-    const MECHANISMS: &str = "sasl.enabled.mechanisms";
     // Generated entries have the longest prefix, and would override the operator's own.
     let has_own_entry = |pairs: &Pairs, name: &str| {
         Keys::of_listener(pairs, name)
             .get("sasl.jaas.config")
             .is_some()
-            || pairs.contains_key(super::environment::JAAS_FILE)
+            || pairs.contains_key(JAAS_FILE)
     };
     let generated = Vec::from_iter(
         all.iter()
@@ -191,7 +256,7 @@ fn bitnami_users(pairs: &mut Pairs, all: &[(String, Protocol)]) -> Result<(), Se
         return Ok(());
     }
     pairs.remove("client.listener.name");
-    set_default(pairs, MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
+    set_default(pairs, MECHANISMS, BITNAMI_MECHANISMS);
     let quote = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
     let option = |(name, password): &(String, String)| {
         format!(" {}={}", quote(&format!("user_{name}")), quote(password))
@@ -283,6 +348,61 @@ mod tests {
     }
 
     #[test]
+    fn bitnamis_ssl_listeners_require_client_certificates() {
+        let client_auth = |lines: &[&str], is_bitnamis| {
+            let mut given = pairs(lines);
+            translate(&mut given, is_bitnamis)
+                .map(|()| given.remove("ssl.client.auth").unwrap_or_default())
+        };
+        let (ssl, trust) = ("listeners=SSL://:1", "ssl.truststore.location=/a");
+        assert_eq!(client_auth(&[ssl, trust], true).unwrap(), "required");
+        assert_eq!(client_auth(&[ssl, trust], false).unwrap(), "");
+        assert_eq!(
+            client_auth(&[ssl, "ssl.client.auth=none"], true).unwrap(),
+            "none"
+        );
+        assert_eq!(
+            client_auth(&["listeners=SASL_SSL://:1", "tls.type=JKS"], true).unwrap(),
+            ""
+        );
+        assert!(
+            client_auth(&[ssl], true)
+                .unwrap_err()
+                .0
+                .contains("CLIENT_AUTH=none")
+        );
+    }
+
+    #[test]
+    fn a_demand_for_client_certificates_is_never_overridden() {
+        let mut given = pairs(&[
+            "listeners=SSL://:1",
+            "tls.client.auth=required",
+            "ssl.client.auth=none",
+        ]);
+        assert!(
+            translate(&mut given, true)
+                .unwrap_err()
+                .0
+                .contains("remove one")
+        );
+    }
+
+    #[test]
+    fn a_mounted_jaas_file_replaces_no_other_entry() {
+        let file = tempfile::NamedTempFile::new().expect("writable");
+        for (line, is_read) in [
+            ("listener.name.a.plain.sasl.jaas.config=x", true),
+            ("listener.name.a.sasl.jaas.config=x", false),
+            ("sasl.jaas.config=x", false),
+        ] {
+            let mut given = pairs(&[line]);
+            bitnami_jaas_file(&mut given, file.path());
+            assert_eq!(given.contains_key(JAAS_FILE), is_read, "{line}");
+        }
+    }
+
+    #[test]
     fn bitnamis_users_reach_only_their_listeners() {
         let mut given = pairs(&[
             "listeners=CLIENT://:1,CONTROLLER://:2",
@@ -294,7 +414,7 @@ mod tests {
             "controller.user=c",
             "controller.password=r,s",
         ]);
-        translate(&mut given).expect("valid");
+        translate(&mut given, true).expect("valid");
         let options = |listener: &str| {
             let entries =
                 jaas::parse(&given[&format!("listener.name.{listener}.plain.sasl.jaas.config")])
@@ -311,7 +431,7 @@ mod tests {
         assert!(given["sasl.scram.initial.users"].ends_with("SCRAM-SHA-512=[name=b,password=q]"));
         given.insert("client.users".to_owned(), "user".to_owned());
         assert!(
-            translate(&mut given).is_err(),
+            translate(&mut given, true).is_err(),
             "there is no default password"
         );
     }

@@ -70,7 +70,7 @@ impl Key {
     }
 
     /// Whether this value asks for nothing but what is done anyway.
-    fn asks_for_nothing(&self, value: &str) -> bool {
+    pub(super) fn asks_for_nothing(&self, value: &str) -> bool {
         let value = value.replace(' ', "");
         let same = |harmless: &str| harmless.eq_ignore_ascii_case(&value);
         self.values
@@ -190,7 +190,7 @@ pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option
     }
 }
 
-fn find(table: &[Key], name: &str) -> Option<Key> {
+pub(super) fn find(table: &[Key], name: &str) -> Option<Key> {
     let listed = |name: &str| table.iter().find(|key| key.name == name).copied();
     if let Some(key) = listed(name) {
         return Some(key);
@@ -230,7 +230,7 @@ pub(super) fn is_security(key: &str) -> bool {
     SECURITY.iter().any(|prefix| key.starts_with(prefix))
 }
 
-/// Returns true for a key that only causes a warning.
+/// Returns true for a key of Kafka's that is not applied, and that [`judge`] only warns of.
 pub(super) fn is_harmless(key: &str) -> bool {
     table()
         .iter()

@@ -139,7 +139,7 @@ pub(super) fn advertised_to_brokers(pairs: &Pairs) -> Result<Option<String>, Set
 }
 
 /// Name and address of each listener. Names are the same in small letters and in large ones.
-fn listed(pairs: &Pairs, key: &str) -> Result<Vec<(String, String)>, SettingsError> {
+pub(super) fn listed(pairs: &Pairs, key: &str) -> Result<Vec<(String, String)>, SettingsError> {
     let listeners = pairs.get(key).map_or("", String::as_str);
     let named = |listener: &str| match listener.split_once("://") {
         Some((name, address)) => Ok((name.to_ascii_uppercase(), address.to_owned())),
@@ -149,7 +149,7 @@ fn listed(pairs: &Pairs, key: &str) -> Result<Vec<(String, String)>, SettingsErr
     listeners.filter(|l| !l.is_empty()).map(named).collect()
 }
 
-fn is_controllers(pairs: &Pairs, name: &str) -> bool {
+pub(super) fn is_controllers(pairs: &Pairs, name: &str) -> bool {
     pairs.get("controller.listener.names").is_some_and(|names| {
         names
             .split(',')

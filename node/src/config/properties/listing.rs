@@ -12,7 +12,7 @@ use crate::config::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 35] = [
+const OURS: [(&str, ValueType, &str); 36] = [
     ("acks.one.waits.for.isr", ValueType::Boolean, "true"),
     (
         "auto.replica.rebalance.dead.broker.ms",
@@ -52,6 +52,7 @@ const OURS: [(&str, ValueType, &str); 35] = [
         ValueType::Boolean,
         "true",
     ),
+    ("metrics.allow.unprotected", ValueType::Boolean, "true"),
     ("metrics.listen", ValueType::String, ""),
     ("metrics.security.protocol", ValueType::String, "PLAINTEXT"),
     ("remote.log.cache.bytes", ValueType::Int, "33554432"),

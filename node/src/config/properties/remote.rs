@@ -42,7 +42,14 @@ pub(super) fn settings(
     );
     boolean(pairs, "remote.log.storage.system.enable", &mut is_wanted)?;
     if is_wanted && !has_url {
-        warnings.push(format!("remote.log.storage.system.enable=true has no effect without {URL}, so all data stays on the brokers"));
+        let why = format!(
+            "remote.log.storage.system.enable=true has no effect without {URL}, so all data stays on the brokers"
+        );
+        // An empty URL turns the store off on purpose.
+        if !pairs.contains_key(URL) {
+            return error(format!("{why}: set the URL, or remove the setting"));
+        }
+        warnings.push(why);
     }
     if is_local && !to.is_standalone() {
         warnings.push(format!("{URL} names a directory: every broker must see the same files there, or it cannot read what the others have uploaded"));

@@ -12,12 +12,11 @@ use super::environment::JAAS_FILE;
 use super::values::{NATURAL, POSITIVE, boolean, number};
 use super::{Pairs, error, keys, listeners, listing};
 use crate::config::security::{KeyRefresh, ListenerSecurity, Sasl};
-use crate::config::settings::{Listener, Settings, SettingsError};
+use crate::config::settings::{ALLOW_UNPROTECTED, Listener, Settings, SettingsError, split};
 use crate::io::settings_seed;
 
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const INITIAL_USERS: &str = "sasl.scram.initial.users";
-const ALLOW_UNPROTECTED: &str = "controller.listener.allow.unprotected";
 const METRICS_PROTOCOL: &str = "metrics.security.protocol";
 
 /// The listener name of the HTTP endpoint's `ssl.*` keys.
@@ -57,6 +56,12 @@ pub(super) fn settings(
     let has_secured_clients = used.iter().any(|protocol| *protocol != Protocol::default());
     used.extend(controller(pairs, to, has_secured_clients, warnings)?);
     to.security.metrics = metrics(pairs, to)?;
+    let mut are_metrics_open = true;
+    boolean(pairs, "metrics.allow.unprotected", &mut are_metrics_open)?;
+    let has_login =
+        (to.security.metrics.as_ref()).is_some_and(|tls| tls.requires_client_certificate());
+    to.security.are_metrics_local =
+        to.config.authorizer.is_some() && !are_metrics_open && !has_login;
 
     // A controller may share its settings with the brokers.
     if !to.config.is_broker {
@@ -73,7 +78,7 @@ pub(super) fn settings(
         ));
     }
     check_all_used(pairs, &used, to, warnings)?;
-    warn_of_ignored(pairs, to, warnings);
+    check_ignored(pairs, to, warnings)?;
     initial_users(pairs, to)
 }
 
@@ -172,9 +177,9 @@ fn controller(
     has_secured_clients: bool,
     warnings: &mut Vec<String>,
 ) -> Result<Option<Protocol>, SettingsError> {
-    if to.brokers_listen.is_none() {
+    let Some(address) = to.brokers_listen.clone() else {
         return Ok(None);
-    }
+    };
     let name = listeners::controller_name(pairs)?.unwrap_or_else(|| "CONTROLLER".to_owned());
     let is_mapped =
         listeners::protocol_map(pairs).any(|(mapped, _)| mapped.eq_ignore_ascii_case(&name));
@@ -226,7 +231,22 @@ fn controller(
                 "listeners has no {name}, so this broker would open a port for replication that does not authenticate: add {name} on a private address, secure it, or accept the risk with {ALLOW_UNPROTECTED}=true"
             ));
         }
-        warnings.push(format!("the controller listener {name} does not authenticate, so make sure that only the cluster's nodes can reach it"));
+        if is_accepted {
+            warnings.push(format!("the controller listener {name} does not authenticate, so make sure that only the cluster's nodes can reach it"));
+        } else if to.is_standalone() {
+            // The membership keeps the configured address, for when the listener is opened.
+            to.brokers_listen = Some(format!("127.0.0.1:{}", split(&address)?.1));
+            to.brokers_advertise.get_or_insert(address);
+            to.security.is_controller_confined = true;
+            warnings.push(format!(
+                "the controller listener {name} does not authenticate, so it is bound to 127.0.0.1; to add nodes, see docs/security.md#the-controller-listener"
+            ));
+        } else {
+            return error(format!(
+                "listener.security.protocol.map: clients must log in, but the controller listener {name} would serve records without a \
+                 login: secure it, or accept the risk with {ALLOW_UNPROTECTED}=true; see docs/security.md#the-controller-listener"
+            ));
+        }
     }
     Ok(Some(protocol))
 }
@@ -256,19 +276,35 @@ fn metrics(pairs: &Pairs, settings: &Settings) -> Result<Option<Arc<Tls>>, Setti
     }
 }
 
-fn warn_of_ignored(pairs: &Pairs, settings: &Settings, warnings: &mut Vec<String>) {
+/// Fails for an ignored setting that would restrict logins, and warns of the others.
+fn check_ignored(
+    pairs: &Pairs,
+    settings: &Settings,
+    warnings: &mut Vec<String>,
+) -> Result<(), SettingsError> {
     const JAAS: &str = "sasl.jaas.config";
     let security = &settings.security;
     for ListenerSecurity { name, sasl, .. } in
         security.clients.values().chain([&security.controller])
     {
         for mechanism in sasl.iter().flat_map(|sasl| sasl.server.mechanisms()) {
-            let ignored = mechanism.ignored_options(&Keys::of_listener(pairs, name));
-            warnings.extend(
-                ignored
+            for text in mechanism.ignored_options(&Keys::of_listener(pairs, name)) {
+                // Such as unsecuredValidatorRequiredScope, or Strimzi's oauth.custom.claim.check.
+                let options = text
+                    .split_once("no effect: ")
+                    .unwrap_or_default()
+                    .1
+                    .to_lowercase();
+                if ["valid", "check", "require"]
                     .iter()
-                    .map(|text| format!("listener {name}: {text}")),
-            );
+                    .any(|word| options.contains(word))
+                {
+                    return error(format!(
+                        "listener {name}: {text}. Remove them, and use the keys of docs/security.md#sasl"
+                    ));
+                }
+                warnings.push(format!("listener {name}: {text}"));
+            }
         }
     }
     let has_file = Keys::new(pairs).get(JAAS_FILE).is_some();
@@ -278,7 +314,9 @@ fn warn_of_ignored(pairs: &Pairs, settings: &Settings, warnings: &mut Vec<String
             || of_listener
                 .is_some_and(|(listener, _)| *name == format!("listener.name.{listener}.{JAAS}"));
         if has_file && lacks_mechanism {
-            warnings.push(format!("{name} has no effect: as in Kafka, only listener.name.NAME.MECHANISM.{JAAS} overrides the JAAS file"));
+            return error(format!(
+                "{name} would have no effect beside the JAAS file: remove it, or write listener.name.NAME.MECHANISM.{JAAS}"
+            ));
         }
         if let Some((listener, key)) = of_listener
             && keys::LISTENER_LIMITS.contains(&key)
@@ -293,6 +331,7 @@ fn warn_of_ignored(pairs: &Pairs, settings: &Settings, warnings: &mut Vec<String
             ));
         }
     }
+    Ok(())
 }
 
 /// Fails if a setting would suggest protection that no listener has.
@@ -329,7 +368,13 @@ fn check_all_used(
         has_sasl: false,
     }) || secured.any(|tls| tls.requires_client_certificate());
     if asks_for_certificates && has_tls && !is_honoured {
-        warnings.push("ssl.client.auth has no effect: as in Kafka, a SASL_SSL listener needs listener.name.NAME.ssl.client.auth".to_owned());
+        let why = "ssl.client.auth has no effect: as in Kafka, a SASL_SSL listener needs listener.name.NAME.ssl.client.auth";
+        if pairs["ssl.client.auth"].eq_ignore_ascii_case("required") {
+            return error(format!(
+                "{why}. Set that key (Bitnami's KAFKA_TLS_NAME_CLIENT_AUTH) to require certificates, or remove this one (KAFKA_TLS_CLIENT_AUTH)"
+            ));
+        }
+        warnings.push(why.to_owned());
     }
     let protocol_of = |name: &str| match name {
         METRICS => Some(Protocol {

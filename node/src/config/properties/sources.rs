@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
+
+use super::community_images::{self, Variables};
 use super::{Pairs, environment, error, images, providers, text};
 use crate::config::settings::{Settings, SettingsError};
 
@@ -26,6 +29,9 @@ pub struct Properties {
     warnings: Vec<String>,
     /// `KAFKA_OPTS`, if [`Properties::read_environment`] has found it.
     java_options: Option<String>,
+    /// The variables are written for Bitnami's image, whose defaults then apply.
+    is_bitnamis: bool,
+    initial_topics: Vec<CreatableTopic>,
 }
 
 impl Properties {
@@ -56,17 +62,18 @@ impl Properties {
         Ok(())
     }
 
-    /// Reads the `KAFKA_*` and `KAFKA_CFG_*` variables.
+    /// Reads the `KAFKA_*` and `KAFKA_CFG_*` variables, and those of Debezium's image.
     ///
     /// # Errors
-    /// If such a variable is not UTF-8, or two variables give one key different values.
+    /// If such a variable is not UTF-8, names a file that cannot be read, or gives a key another value than a second one.
     pub fn read_environment(
         &mut self,
         variables: impl IntoIterator<Item = (OsString, OsString)>,
     ) -> Result<(), SettingsError> {
         let mut names = BTreeMap::new();
-        for (name, value) in BTreeMap::from_iter(variables) {
-            let name = name.to_string_lossy().into_owned();
+        let variables = with_file_forms(variables)?;
+        self.is_bitnamis = variables.keys().any(|name| environment::is_bitnamis(name));
+        for (name, value) in variables.clone() {
             if name == JAVA_OPTIONS {
                 self.java_options = value.to_str().map(str::to_owned);
                 if let Some(path) = value.to_str().and_then(environment::jaas_file) {
@@ -79,6 +86,13 @@ impl Properties {
             let Some(value) = value.to_str().map(str::trim) else {
                 return error(format!("{name}: the value is not valid UTF-8"));
             };
+            if environment::is_service_link(&name, value) {
+                continue;
+            }
+            let value = &*environment::value(&key, value);
+            if value.contains(r"\\") {
+                self.warn(format!("{name}: two backslashes stay two, although Kafka's images would read them as one"));
+            }
             if let Some(other) = names.insert(key.clone(), name.clone())
                 && self.get(&key) != Some(value)
             {
@@ -88,13 +102,21 @@ impl Properties {
             }
             self.set(&key, value, &name);
         }
-        Ok(())
+        let texts = (variables.into_iter())
+            .map(|(name, value)| (name, value.to_string_lossy().into_owned()));
+        let variables = Variables(texts.filter(|(_, value)| !value.is_empty()).collect());
+        self.initial_topics = community_images::topics(&variables)?;
+        community_images::translate(&variables, self)
+    }
+
+    pub(super) fn warn(&mut self, warning: String) {
+        self.warnings.push(warning);
     }
 
     /// If `listeners` is not set, derives it from `advertised.listeners`, as Kafka's images do.
     pub fn derive_listeners(&mut self) {
         let advertised = "advertised.listeners";
-        if self.get("listeners").is_none()
+        if self.get("listeners").is_none_or(str::is_empty)
             && let Some(derived) = self.get(advertised).and_then(environment::derive_listeners)
         {
             self.set("listeners", &derived, &self.origins[advertised].clone());
@@ -149,14 +171,18 @@ impl Properties {
     /// Validates the settings for the machine `host`. Returns them, and warnings about ignored or adjusted keys.
     ///
     /// # Errors
-    /// If a value is invalid, a key looks like a typo, or a security setting cannot be honoured.
+    /// If a value is invalid, a key looks like a typo, or a setting that matters cannot be honoured.
     pub fn into_settings(self, host: &str) -> Result<(Settings, Vec<String>), SettingsError> {
         let mut warnings = Vec::new();
         let settings = self.resolved().and_then(|mut pairs| {
-            images::translate(&mut pairs)?;
+            images::translate(&mut pairs, self.is_bitnamis)?;
             super::settings(&pairs, self.system_properties(), host, &mut warnings)
         });
-        let settings = settings.or_else(|why| error(self.locate(&why.0)))?;
+        let locate_each = |why: SettingsError| {
+            Vec::from_iter(why.0.lines().map(|line| self.locate(line))).join("\n")
+        };
+        let mut settings = settings.or_else(|why| error(locate_each(why)))?;
+        settings.initial_topics.clone_from(&self.initial_topics);
         let located = Vec::from_iter(warnings.iter().map(|warning| self.locate(warning)));
         Ok((settings, [self.warnings, located].concat()))
     }
@@ -172,6 +198,27 @@ impl Properties {
             None => message.to_owned(),
         }
     }
+}
+
+/// Returns the variables by name. Each of Bitnami's `NAME_FILE` is replaced by `NAME`, with the file's content.
+fn with_file_forms(
+    variables: impl IntoIterator<Item = (OsString, OsString)>,
+) -> Result<BTreeMap<String, OsString>, SettingsError> {
+    let mut all = BTreeMap::new();
+    // In order, so that NAME_FILE overrides NAME, as in Bitnami's image.
+    for (name, value) in BTreeMap::from_iter(variables) {
+        let name = name.to_string_lossy();
+        match environment::of_file_form(&name) {
+            None => _ = all.insert(name.into_owned(), value),
+            Some(_) if value.is_empty() => {}
+            Some(plain) => {
+                let text = providers::read_secret(value.as_ref())
+                    .or_else(|why| error(format!("{name}: {}: {why}", value.display())))?;
+                all.insert(plain.to_owned(), text.into());
+            }
+        }
+    }
+    Ok(all)
 }
 
 /// Omits the values, which may be secrets.
@@ -203,6 +250,38 @@ mod tests {
         let (settings, warnings) =
             read(&[("KAFKA_CFG_NUM_PARTITIONS", b"5"), ("NAME", b"M\xfcller")]).expect("valid");
         assert_eq!((settings.config.partitions, warnings), (5, vec![]));
+    }
+
+    #[test]
+    fn bitnamis_file_forms_and_listener_names_are_read() {
+        let file = tempfile::NamedTempFile::new().expect("writable");
+        std::fs::write(&file, "secret\n").expect("writable");
+        let listeners = ("KAFKA_CFG_LISTENERS", &b"SASL_PLAINTEXT://:1"[..]);
+        let users = |path| {
+            [
+                listeners,
+                ("KAFKA_CLIENT_USERS", b"a"),
+                ("KAFKA_CLIENT_PASSWORDS_FILE", path),
+            ]
+        };
+        let (settings, _) =
+            read(&users(file.path().as_os_str().as_encoded_bytes())).expect("valid");
+        assert_eq!(settings.config.initial_users.len(), 2);
+        let why = read(&users(b"/none")).expect_err("unreadable").0;
+        assert!(
+            why.starts_with("KAFKA_CLIENT_PASSWORDS_FILE: /none"),
+            "{why}"
+        );
+        let entry = b"org.apache.kafka.common.security.plain.PlainLoginModule required user_a=b;";
+        read(&[
+            listeners,
+            ("KAFKA_CFG_SASL_ENABLED_MECHANISMS", b"PLAIN"),
+            (
+                "KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG",
+                entry,
+            ),
+        ])
+        .expect("the listener has its users");
     }
 
     #[test]

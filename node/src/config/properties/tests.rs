@@ -128,13 +128,13 @@ fn protection_that_is_not_there_is_no_start() {
 fn the_table_has_each_key_once() {
     let table = keys::table();
     // Kafka's 379, two of its authorizer, and ours.
-    assert_eq!(table.len(), 416);
+    assert_eq!(table.len(), 417);
     let mut names: Vec<&str> = table.iter().map(|key| key.name).collect();
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 217);
+    assert_eq!(table.iter().filter(understood).count(), 218);
 }
 
 #[test]
@@ -599,7 +599,7 @@ fn values_that_kafka_accepts_are_accepted() {
 
 #[test]
 fn a_message_names_the_real_cause() {
-    assert!(warnings("retention.ms=5")[0].contains("the broker's key is log.retention.ms"));
+    assert!(refused("retention.ms=5").contains("the broker's key, log.retention.ms"));
     assert!(warnings("zookeeper.connect=z:2181")[0].contains("a cluster of its own"));
     assert!(refused("log.retention=24").contains("'log.retention.hours'"));
 }
@@ -687,6 +687,26 @@ fn oauthbearer_does_not_start_without_keys_issuer_and_audience() {
             why.contains(missing.split('=').next().expect("a key")),
             "{why}"
         );
+    }
+}
+
+#[test]
+fn an_unprotected_controller_listener_is_local_or_needs_consent() {
+    let with = |more: &str| {
+        listening(&format!(
+            "listeners=SASL_PLAINTEXT://:1,C://:2\ncontroller.listener.names=C\nlistener.security.protocol.map=C:PLAINTEXT\n\
+             sasl.enabled.mechanisms=SCRAM-SHA-512\n{more}"
+        ))
+    };
+    let bound = |more: &str| with(more).unwrap().brokers_listen.unwrap();
+    let consent = "controller.listener.allow.unprotected=true";
+    assert_eq!(bound("controller.quorum.voters=1@a:2"), "127.0.0.1:2");
+    assert_eq!(with("").unwrap().peer_address(2).unwrap(), "here:2");
+    assert_eq!(bound(consent), ":2");
+    for others in ["voters=1@a:2,2@b:2", "bootstrap.servers=b:2"] {
+        let others = format!("controller.quorum.{others}\n");
+        assert!(with(&others).unwrap_err().contains(consent));
+        assert_eq!(bound(&(others + consent)), ":2");
     }
 }
 
