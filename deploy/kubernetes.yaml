@@ -29,8 +29,12 @@ spec:
   replicas: 3
   # A new cluster needs all voters. With OrderedReady, the first pod would wait for ever.
   podManagementPolicy: Parallel
-  # /ready does not wait for the ISR. This gives a restarted pod time to catch up before the next one stops.
-  minReadySeconds: 30
+  # With that policy, Kubernetes' rolling update would stop a pod while another is down. So after each change of this file, run:
+  #   sh deploy/helm/highwater/scripts/update.sh NAMESPACE highwater
+  updateStrategy:
+    type: OnDelete
+    # Removes the default that an existing StatefulSet has.
+    rollingUpdate: null
   selector:
     matchLabels:
       app.kubernetes.io/name: highwater

@@ -4,6 +4,7 @@
   compose    Compose files in the style of Kafka's images, volumes and commands, with Podman
   modules    Testcontainers' Kafka modules for Java, Python, Go and Node.js, with Podman
   manifests  the chart's objects, in a Kubernetes API server
+  updates    an update never stops a second pod, with Kubernetes' own controllers
   single, combined, separate
              containers from the chart's pods, with their probes, their hooks and a rolling restart
   hooks      the cases in which the preStop hook must not wait
@@ -28,7 +29,20 @@ from collections.abc import Callable
 from support import cargo
 from support.cache import apt
 from support.run import ROOT, Failed, lane, say, sh
-from system.deployment import access, chart, clusters, compose, dashboard, external, image, lifecycle, manifests, podman, testcontainers
+from system.deployment import (
+    access,
+    chart,
+    clusters,
+    compose,
+    dashboard,
+    external,
+    image,
+    lifecycle,
+    manifests,
+    podman,
+    testcontainers,
+    updates,
+)
 from system.deployment.containers import Image, Machine, Network
 
 # Each part, and the functions that install its tools.
@@ -36,7 +50,8 @@ PARTS: dict[str, tuple[Callable[[Machine, pathlib.Path], dict[str, int]], list[C
     "image": (image.check, []),
     "compose": (compose.check, [podman.tools]),
     "modules": (testcontainers.check, [podman.tools, testcontainers.tools]),
-    "manifests": (manifests.check, [chart.tools, manifests.tools, manifests.promtool]),
+    "manifests": (manifests.check, [chart.tools, manifests.tools, manifests.kubectl, manifests.promtool]),
+    "updates": (updates.check, [chart.tools, updates.tools]),
     "single": (clusters.single, [chart.tools]),
     "combined": (clusters.combined, [chart.tools]),
     "separate": (clusters.separate, [chart.tools]),

@@ -119,7 +119,7 @@ def sasl(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
             assert console.request("/api/topics", host="other.test")[0] == 403
             assert console.request("/api/create-topic", {"name": "new"})[0] == 403
 
-    cluster.upgrade({"sasl": {"secretName": "login"}, "console": {"enabled": True}, "allowFounding": False})
+    cluster.upgrade({"sasl": {"secretName": "login"}, "console": {"enabled": True, "allowPlainHttp": True}, "allowFounding": False})
     pod = cluster.pods[f"{RELEASE}-0"]
     for password in "", "secret\n", "secret\r", *(f"sec{character}ret" for character in ' "\\,]$é'):
         write_password(directory, password)

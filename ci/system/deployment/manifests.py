@@ -9,6 +9,7 @@ import json
 import pathlib
 import re
 import secrets
+import shlex
 import ssl
 from collections.abc import Iterator
 
@@ -19,6 +20,7 @@ from support.run import ROOT, Failed
 from system.deployment.chart import CHART, NAMESPACE, RELEASE, helm, of_kind, parse, released_chart, render
 from system.deployment.containers import SUBNET, Json, Machine, background, run
 
+KUBERNETES = "1.34.3"
 EVERYTHING: Json = {
     "image": {"repository": "registry.example/highwater", "tag": "1", "pullSecrets": ["registry"]},
     "roles": "separate",
@@ -37,7 +39,8 @@ ADDITIONS: Json = VOLUMES | {
     "commonLabels": {"team": "data"},
     "podLabels": {"tier": "log"},
     "backup": VOLUMES | {"enabled": True, "location": "s3://bucket/prefix", "storeConfig": "/extra/store", "keepDays": 30},
-    "external": EXTERNAL | {"allowPlaintext": True, "annotations": {"name": "kafka-{ordinal}"}, "sourceRanges": ["192.0.2.0/24"]},
+    "external": EXTERNAL | {"allowPlaintext": True, "noLogin": True, "annotations": {"name": "kafka-{ordinal}"},
+                            "sourceRanges": ["192.0.2.0/24"]},
     "serviceAccount": {"create": True, "annotations": {"role": "store"}},
     "priorityClassName": "system-cluster-critical",
     "platformAssignsUser": True,
@@ -48,6 +51,8 @@ ADDITIONS: Json = VOLUMES | {
 MONITORED: Json = {"podMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}}
 OPEN_CONSOLE: Json = {"enabled": True, "noLogin": True}
 SASL: Json = {"sasl": {"secretName": "login"}}
+TLS: Json = {"secretName": "certificate"}
+JAAS = "listener.name.clients.scram-sha-256.sasl.jaas.config"
 BAD_VALUES: list[tuple[Json, str]] = [
     ({"image": {}}, "set image.repository"),
     ({"role": "separate"}, "'role' not allowed"),
@@ -73,7 +78,17 @@ BAD_VALUES: list[tuple[Json, str]] = [
     (VOLUMES | {"extraVolumes": []}, "has no volume extra"),
     (VOLUMES | {"extraVolumeMounts": [{"name": "extra", "mountPath": "/tmp/"}]}, "the path /tmp/ is taken"),
     ({"backup": {"enabled": True, "location": "/var/lib/highwater"}}, "ends with the pod"),
-    ({"external": EXTERNAL}, "needs tls.secretName or sasl.secretName"),
+    ({"external": EXTERNAL}, "external.allowPlaintext=true"),
+    ({"external": EXTERNAL | {"noLogin": True}}, "external.allowPlaintext=true"),
+    ({"external": EXTERNAL | {"allowPlaintext": True}, "tls": TLS}, "external.noLogin=true"),
+    ({"external": EXTERNAL, "tls": TLS | {"clientAuth": "requested"}}, "external.noLogin=true"),
+    ({"external": EXTERNAL, "tls": TLS | {"clientAuth": "required"}, "config": {"listener.name.external.ssl.client.auth": "none"}},
+     "external.noLogin=true"),
+    (SASL | {"console": {"enabled": True}}, "console.allowPlainHttp=true"),
+    ({"config": {"ssl.key.password": 1234}}, "add KAFKA_SSL_KEY_PASSWORD"),
+    ({"config": {"remote.log.storage.secret.access.key": "$ecret"}}, "a ConfigMap would show it"),
+    ({"config": {JAAS: 'Module required password="${env:A}" user_bob="b";'}}, "KAFKA_LISTENER_NAME_CLIENTS_SCRAM___SHA___256_SASL_JAAS"),
+    ({"config": {"sasl.scram.initial.users": "SCRAM-SHA-512=[name=a,password=b]"}}, "a ConfigMap would show it"),
     (SASL | {"external": EXTERNAL | {"type": ""}}, "set external.type"),
     (SASL | {"external": EXTERNAL | {"address": ""}}, "set external.address"),
     (SASL | {"external": EXTERNAL | {"address": "kafka-{id}.test:{port}"}}, "must give HOST:PORT"),
@@ -86,8 +101,13 @@ BAD_VALUES: list[tuple[Json, str]] = [
 
 
 @functools.cache
-def tools() -> tuple[pathlib.Path, pathlib.Path]:
-    return conda_program("etcd", "etcd", "3.4.16"), conda_program("kube-apiserver", "kubernetes-server", "1.34.3")
+def tools(version: str = KUBERNETES) -> tuple[pathlib.Path, pathlib.Path]:
+    return conda_program("etcd", "etcd", "3.4.16"), conda_program("kube-apiserver", "kubernetes-server", version)
+
+
+@functools.cache
+def kubectl() -> pathlib.Path:
+    return conda_program("kubectl", "kubernetes-client", KUBERNETES)
 
 
 @functools.cache
@@ -108,12 +128,17 @@ class ApiServer:
             "current-context": "test",
         }))
 
-    def request(self, path: str, body: Json | None = None) -> tuple[int, str]:
+    def kubectl(self, *arguments: object, stdin: str = "") -> str:
+        # An empty environment, so that kubectl cannot find the user's own cluster.
+        return run("env", "-i", f"HOME={self.directory}", kubectl(), "--kubeconfig", self.kubeconfig, *arguments, stdin=stdin)
+
+    def request(self, path: str, body: Json | None = None, method: str = "POST") -> tuple[int, str]:
         context = ssl.create_default_context(cafile=self.identity.ca)
-        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
         with contextlib.closing(http.client.HTTPSConnection(HOST, self.port, timeout=30, context=context)) as connection:
             try:
-                connection.request("POST" if body else "GET", path, json.dumps(body) if body else None, headers)
+                connection.request(method if body else "GET", path, json.dumps(body) if body else None, headers)
             except OSError as error:
                 return 0, str(error)
             response = connection.getresponse()
@@ -124,8 +149,8 @@ class ApiServer:
         assert status == 201, text
 
     @contextlib.contextmanager
-    def running(self) -> Iterator[None]:
-        etcd, server = tools()
+    def running(self, version: str = KUBERNETES) -> Iterator[None]:
+        etcd, server = tools(version)
         store, peers = (f"http://{HOST}:{steady_port()}" for _ in range(2))
         tokens, key = self.directory / "tokens.csv", self.identity.key
         tokens.write_text(f"{self.token},admin,admin,system:masters\n")
@@ -135,18 +160,20 @@ class ApiServer:
             background(self.directory / "server.log", server, "--etcd-servers", store, "--bind-address", HOST, "--secure-port", self.port,
                        "--advertise-address", f"{SUBNET}.1", "--tls-cert-file", self.identity.cert, "--tls-private-key-file", key,
                        "--token-auth-file", tokens, "--service-account-issuer", "test", "--service-account-key-file", key,
-                       "--service-account-signing-key-file", key, "--disable-admission-plugins", "ServiceAccount") as process,
+                       "--service-account-signing-key-file", key, "--disable-admission-plugins", "ServiceAccount",
+                       "--authorization-mode", "RBAC") as process,
         ):
             eventually("the API server is ready", lambda: process.poll() is not None or self.request("/readyz")[0] == 200, 90, pause=0.3)
             assert process.poll() is None, (self.directory / "server.log").read_text()[-2000:]
             yield
 
 
-def assert_rejected(reason: str, *arguments: object, values: Json) -> None:
+def assert_rejected(reason: str, *arguments: object, values: Json) -> str:
     try:
         helm(*arguments, values=values)
     except Failed as failed:
         assert reason in str(failed), failed
+        return str(failed)
     else:
         raise AssertionError(f"the chart accepted {values}")
 
@@ -160,8 +187,17 @@ def install(server: ApiServer, namespace: str, values: Json, chart: pathlib.Path
     budgets = json.loads(server.request(f"/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets")[1])["items"]
     assert sets and [(one["spec"]["selector"], 1) for one in sets] == [
         (one["spec"]["selector"], one["spec"]["maxUnavailable"]) for one in budgets]
-    for one in sets + json.loads(server.request(f"/apis/apps/v1/namespaces/{namespace}/deployments")[1])["items"]:
-        create_pod(server, namespace, one)
+    for group, kind in ("apps", "statefulsets"), ("apps", "deployments"), ("batch", "jobs"):
+        for one in json.loads(server.request(f"/apis/{group}/v1/namespaces/{namespace}/{kind}")[1])["items"]:
+            create_pod(server, namespace, one)
+
+
+def turn_off_rolling_update(server: ApiServer, namespace: str, values: Json) -> None:
+    """Runs the commands with which the chart refuses to upgrade a release that had Kubernetes' rolling update."""
+    for _ in json.loads(server.request(f"/apis/apps/v1/namespaces/{namespace}/statefulsets")[1])["items"]:
+        said = assert_rejected("turn off Kubernetes' own rolling update", "upgrade", RELEASE, CHART, "--kubeconfig", server.kubeconfig,
+                               "--namespace", namespace, values=values)
+        server.kubectl(*shlex.split(said.rpartition(": kubectl ")[2]))
 
 
 def create_pod(server: ApiServer, namespace: str, workload: Json) -> None:
@@ -247,13 +283,16 @@ def check_upgrades(server: ApiServer) -> None:
     old_defaults = parse((released / "values.yaml").read_text())[0] | {"image": {"repository": "highwater"}}
     for namespace, values in ("old-defaults", old_defaults), ("old-everything", EVERYTHING):
         install(server, namespace, values, released)
+        turn_off_rolling_update(server, namespace, values)
         helm(*upgrade(namespace), "--reuse-values", values=values)
         helm(*upgrade(namespace), "--reuse-values", values=values | ADDITIONS)
         reused = specs(namespace)
         helm(*upgrade(namespace), values=values | ADDITIONS)
         assert specs(namespace) == reused, "--reuse-values must not lose a default"
 
-    install(server, "one", {"brokers": {"replicas": 1}, "controllers": {"replicas": 1}}, released)
+    single = {"brokers": {"replicas": 1}, "controllers": {"replicas": 1}}
+    install(server, "one", single, released)
+    turn_off_rolling_update(server, "one", single)
     assert_rejected("a running cluster cannot change", *upgrade("one"), values={})
     assert "grow.sh" in helm(*upgrade("one"), values={"controllers": {"grown": True}})
     assert_rejected("a running cluster cannot change", *upgrade("one"), values={})
@@ -263,6 +302,7 @@ def check(_: Machine, directory: pathlib.Path) -> dict[str, int]:
     helm("lint", "--strict", CHART, values=EVERYTHING)
     for values, reason in BAD_VALUES:
         assert_rejected(reason, "template", RELEASE, CHART, values=values)
+    render({"config": {"ssl.key.password": "${env:A}", JAAS: 'Module required username="a" password="${env:A}";'}})
     # The API server does not know this kind.
     (monitor,) = of_kind(render({"podMonitor": {"enabled": True}}), "PodMonitor").values()
     assert monitor["spec"]["podMetricsEndpoints"][0]["relabelings"][0]["replacement"].startswith("highwater")

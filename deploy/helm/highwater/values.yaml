@@ -51,7 +51,7 @@ allowFounding: true
 # Quote numbers of more than 15 digits, because Helm rounds them.
 config: {}
 
-# Further variables for all nodes, in the form of a container's `env`. Use them for secrets.
+# Further variables for all nodes, in the form of a container's `env`. Use them for secrets, which `config` refuses.
 env: []
 
 racks:
@@ -80,7 +80,8 @@ sasl:
   passwordKey: password
 
 external:
-  # Adds a listener for clients outside Kubernetes, and a Service for each broker. It needs TLS, SASL or allowPlaintext.
+  # Adds a listener for clients outside Kubernetes, and a Service for each broker. Its clients must log in, with SASL or a
+  # certificate, unless you set noLogin or allowPlaintext.
   enabled: false
   # Required: NodePort or LoadBalancer.
   type: ""
@@ -95,7 +96,8 @@ external:
   annotations: {}
   # The networks that may reach a LoadBalancer. An empty list allows all.
   sourceRanges: []
-  # Lets everyone who reaches the Services read, write and delete all topics, without encryption.
+  # Lets everyone who reaches the Services read, write and delete all topics: the first with TLS, the second without.
+  noLogin: false
   allowPlaintext: false
 
 console:
@@ -103,6 +105,8 @@ console:
   enabled: false
   # Lets everyone who can reach the console use it.
   noLogin: false
+  # Lets users send their passwords over plain HTTP, such as from an Ingress that ends TLS. Otherwise a login needs httpsSecretName.
+  allowPlainHttp: false
   readOnly: false
   # Host names in the console's URL, such as that of your Ingress. The Service's names and localhost are always allowed.
   allowHosts: []
@@ -146,6 +150,17 @@ backup:
       memory: 256Mi
   nodeSelector: {}
   tolerations: []
+
+updateJob:
+  # After each change, a Job replaces the outdated pods. Without it, run scripts/update.sh yourself: see docs/kubernetes.md#rolling-restarts.
+  enabled: true
+  # An image with a statically linked kubectl. The Job has the brokers' nodeSelector and tolerations.
+  image: registry.k8s.io/kubectl:v1.34.3
+  podLabels: {}
+  resources:
+    requests:
+      cpu: 50m
+      memory: 64Mi
 
 # How long a terminating pod waits until the cluster can do without it. It then stops anyway. 0 disables the wait.
 safeStopSeconds: 300

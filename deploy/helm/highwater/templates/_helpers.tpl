@@ -119,6 +119,15 @@ ssl.truststore.location: /etc/highwater-tls/{{ .Values.tls.truststoreKey }}
 {{- range $key := concat $reserved (keys $fixed) -}}
 {{- if hasKey $.Values.config $key }}{{ fail (printf "remove %s from config, because the chart manages it" $key) }}{{ end -}}
 {{- end -}}
+{{- /* These settings go into a ConfigMap, which more users can read than a Secret. A placeholder, ${...}, reveals nothing. */ -}}
+{{- range $key, $value := .Values.config -}}
+{{- $isSecret := and (regexMatch `\.(password|secret|secret\.access\.key|keystore\.key|token)$` $key) (regexMatch `^([^$]|\$[^{])` (toString $value)) -}}
+{{- $hasSecret := and (regexMatch `\.(jaas\.config|initial\.users)$` $key) (regexMatch `(?i)(password|secret|user_\S*)\s*=\s*["']?([^"'$\s]|\$[^{])` (toString $value)) -}}
+{{- if or $isSecret $hasSecret -}}
+{{- $variable := $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper -}}
+{{- fail (printf "remove %s from config, because a ConfigMap would show it: put it into a Secret, and add KAFKA_%s with a secretKeyRef to env" $key $variable) -}}
+{{- end -}}
+{{- end -}}
 {{- $replicas := min 3 (int .Values.brokers.replicas) -}}
 {{- $minIsr := max 1 (sub $replicas 1) -}}
 {{- $settings := dict

@@ -27,6 +27,10 @@ https.properties: |
 {{- if and (.Values.sasl).secretName $console.noLogin }}
 {{- fail "console.noLogin cannot be used with sasl.secretName, because the console has no password of its own" }}
 {{- end }}
+{{- $isLoginPlain := and (.Values.sasl).secretName (not $console.httpsSecretName) }}
+{{- if and $isLoginPlain (not $console.allowPlainHttp) }}
+{{- fail "the console would take passwords over plain HTTP: set console.httpsSecretName, or accept that with console.allowPlainHttp=true" }}
+{{- end }}
 {{- if and (eq .Values.tls.clientAuth "required") (not $console.clientSecretName) }}
 {{- fail "with tls.clientAuth=required, the console needs a certificate in console.clientSecretName" }}
 {{- end }}
@@ -105,6 +109,9 @@ spec:
             {{- end }}
             {{- if $console.httpsSecretName }}
             - --tls-config=/etc/highwater/https.properties
+            {{- end }}
+            {{- if $isLoginPlain }}
+            - --allow-plain-http
             {{- end }}
             {{- if $console.noLogin }}
             - --no-login

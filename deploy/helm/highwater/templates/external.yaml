@@ -17,8 +17,14 @@
 {{- if not $external.type }}
 {{- fail "set external.type to NodePort or LoadBalancer" }}
 {{- end }}
-{{- if and (eq (include "highwater.protocol" .) "PLAINTEXT") (not $external.allowPlaintext) }}
-{{- fail "external access needs tls.secretName or sasl.secretName: set one, or let everyone who reaches the Services read and delete all topics with external.allowPlaintext=true" }}
+{{- $protocol := include "highwater.protocol" . }}
+{{- /* Not tls.clientAuth, because `config` can override that for this listener. */}}
+{{- $needsCertificate := regexMatch `(?m)^listener\.name\.external\.ssl\.client\.auth=required$` (include "highwater.server" .) }}
+{{- if and (eq $protocol "SSL") (not $needsCertificate) (not $external.noLogin) }}
+{{- fail "external access needs a login: set sasl.secretName or tls.clientAuth=required, or let everyone who reaches the Services read and delete all topics with external.noLogin=true" }}
+{{- end }}
+{{- if and (eq $protocol "PLAINTEXT") (not $external.allowPlaintext) }}
+{{- fail "external access needs a login: set sasl.secretName, or tls.secretName and tls.clientAuth=required, or let everyone who reaches the Services read and delete all topics with external.allowPlaintext=true" }}
 {{- end }}
 {{- $isNodePort := eq $external.type "NodePort" }}
 {{- $first := include "highwater.externalAddress" (list . 0) }}

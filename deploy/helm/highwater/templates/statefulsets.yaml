@@ -6,6 +6,14 @@
 {{- $isExternal := and ($.Values.external).enabled (eq $component "broker") }}
 {{- /* A node that is the only broker or the only controller can never stop safely. */}}
 {{- $waits := and (gt (int $.Values.safeStopSeconds) 0) (gt (int $pool.values.replicas) 1) }}
+{{- /* Server-side apply cannot remove the default `rollingUpdate`, and the API server's error would come after other objects have changed. */}}
+{{- $installed := lookup "apps/v1" "StatefulSet" $.Release.Namespace $pool.name }}
+{{- range dig "metadata" "managedFields" list $installed }}
+{{- if and (eq .operation "Apply") $installed.spec.updateStrategy.rollingUpdate }}
+{{- $patch := `{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}` }}
+{{- fail (printf "first turn off Kubernetes' own rolling update, which restarts nothing: kubectl --namespace %s patch statefulset %s --patch '%s'" $.Release.Namespace $pool.name $patch) }}
+{{- end }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -18,6 +26,11 @@ spec:
   replicas: {{ $pool.values.replicas }}
   # A new cluster needs all voters. With OrderedReady, the first pod would wait for ever.
   podManagementPolicy: Parallel
+  # With that policy, Kubernetes' rolling update would stop a pod while another is down. scripts/update.sh replaces the pods instead.
+  updateStrategy:
+    type: OnDelete
+    # Removes the default that an existing StatefulSet has.
+    rollingUpdate: null
   selector:
     matchLabels:
       {{- toYaml $selector | nindent 6 }}
