@@ -58,9 +58,13 @@ def roll(cluster: Release, values: Json, options: list[object]) -> int:
             cluster.start(pod)
             if pod.stateful_set == RELEASE:
                 assert not cluster.json("cluster", "health")["under_replicated_partitions"]
+    settings = of_kind(cluster.objects, "ConfigMap")[RELEASE]["data"]["server.properties"]
+    is_open = "authorizer.class.name=" not in settings or "metrics.allow.unprotected=true" in settings
     for pod in cluster.pods.values():
+        assert (get(pod.address, 9644, "/metrics") is not None) == is_open, "with ACLs, other pods need consent to read the metrics"
         if pod.stateful_set == RELEASE:
-            assert '"10000000000"' in (get(pod.address, 9644, "/metrics") or ""), f"{pod.name} has the old setting"
+            metrics = run(*pod.container.exec("wget", "-q", "-O", "-", "http://127.0.0.1:9644/metrics"))
+            assert '"10000000000"' in metrics, f"{pod.name} has the old setting"
     return len(sent)
 
 
@@ -157,7 +161,7 @@ def separate(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
         "racks": {"enabled": True},
         "tls": {"secretName": "certificate", "clientAuth": "required"},
         "config": {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-                   "super.users": "User:CN=highwater;User:CN=admin"},
+                   "super.users": "User:CN=highwater;User:CN=admin", "metrics.allow.unprotected": True},
     }
     cluster = Release(machine, directory, values)
     pods = cluster.pods

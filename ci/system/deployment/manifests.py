@@ -95,6 +95,7 @@ BAD_VALUES: list[tuple[Json, str]] = [
     (SASL | {"external": EXTERNAL | {"address": "kafka.test:{port}"}}, "add {ordinal}"),
     (SASL | {"external": EXTERNAL | {"address": "{hostIP}:{port}"}}, "needs external.type=NodePort"),
     (SASL | {"external": EXTERNAL | {"type": "NodePort", "sourceRanges": ["192.0.2.0/24"]}}, "needs external.type=LoadBalancer"),
+    (SASL | MONITORED, "metrics.allow.unprotected: true"),
     ({"prometheusRule": {"enabled": True}}, "needs podMonitor.enabled"),
     (MONITORED | {"prometheusRule": {"enabled": True, "disabled": ["Typo"]}}, "there is no alert Typo"),
 ]
@@ -303,6 +304,7 @@ def check(_: Machine, directory: pathlib.Path) -> dict[str, int]:
     for values, reason in BAD_VALUES:
         assert_rejected(reason, "template", RELEASE, CHART, values=values)
     render({"config": {"ssl.key.password": "${env:A}", JAAS: 'Module required username="a" password="${env:A}";'}})
+    assert of_kind(render(SASL | MONITORED | {"config": {"metrics.allow.unprotected": True}}), "PodMonitor")
     # The API server does not know this kind.
     (monitor,) = of_kind(render({"podMonitor": {"enabled": True}}), "PodMonitor").values()
     assert monitor["spec"]["podMetricsEndpoints"][0]["relabelings"][0]["replacement"].startswith("highwater")

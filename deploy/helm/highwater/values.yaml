@@ -183,7 +183,7 @@ networkPolicy:
   external: []
 
 podMonitor:
-  # Needs the Prometheus Operator.
+  # Needs the Prometheus Operator. With SASL or another authorizer, it also needs metrics.allow.unprotected in `config`.
   enabled: false
   labels: {}
 

@@ -1,4 +1,8 @@
 {{- if .Values.podMonitor.enabled }}
+{{- $settings := include "highwater.server" . }}
+{{- if and (regexMatch `(?m)^authorizer\.class\.name=.` $settings) (not (regexMatch `(?mi)^metrics\.allow\.unprotected=true$` $settings)) }}
+{{- fail "with ACLs, the nodes refuse scrapes, because the metrics name all topics and groups: add `metrics.allow.unprotected: true` to config, and name your Prometheus in networkPolicy.metrics" }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
