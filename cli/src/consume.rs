@@ -1,6 +1,7 @@
 //! `highwater consume`.
 
 mod batches;
+mod pipe;
 mod printer;
 mod range;
 mod reader;
@@ -57,10 +58,10 @@ pub(crate) struct Consume {
     /// Wait for new records until Ctrl-C. By default the command stops at the current end of the log.
     #[arg(long, short)]
     follow: bool,
-    /// Join this consumer group, and commit offsets.
+    /// Join this consumer group, and commit offsets. A record in a pipe is committed once the reader has taken it.
     #[arg(long, short, value_name = "NAME")]
     group: Option<String>,
-    /// Join this share group, and accept each record once it is printed. The group's configs decide where it starts and its isolation
+    /// Join this share group, and accept each record once it is printed, or taken from the pipe. The group's configs decide where it starts and its isolation
     /// level. Without --follow, stop when the group has nothing more to deliver now.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["group", "from", "from_beginning", "last", "until", "partition", "isolation_level"])]
     share: Option<String>,
@@ -121,6 +122,21 @@ impl Consume {
     }
 }
 
+/// Returns at the second signal. The first makes the command finish.
+async fn interrupted() {
+    process::terminated().await;
+    pipe::stop_waiting_soon();
+    process::terminated_again().await;
+}
+
+/// A closed output is no error, and must not hide a failure of the last commit.
+fn unless_closed(read: Result<(), Failure>) -> Result<(), Failure> {
+    match read {
+        Err(Failure::Closed) => Ok(()),
+        other => other,
+    }
+}
+
 pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
     command.topics.sort();
     command.topics.dedup();
@@ -131,17 +147,11 @@ pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
         return share::consume(&command, group).await;
     }
     let mut reader = Reader::new(&command)?;
-    let interrupted = async {
-        process::terminated().await;
-        process::terminated_again().await;
-    };
     let work = async {
         let read = reader.run().await;
         reader.printer.warn_of_unseen_fields();
-        if matches!(read, Err(Failure::Closed)) {
-            reader.forget_positions();
-        }
-        read.and(reader.close().await)
+        let closed = reader.close().await;
+        unless_closed(read).and(closed)
     };
     let why = match command.group {
         Some(_) => {
@@ -151,7 +161,7 @@ pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
     };
     tokio::select! {
         biased;
-        () = interrupted => Err(Failure::Said(why.to_owned())),
+        () = interrupted() => Err(Failure::Said(why.to_owned())),
         done = work => done,
     }
 }

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::time::Duration;
 
 use highwater_batches::Record;
 use highwater_client::ConsumerRecord;
 use highwater_io_real::task;
 
 use super::Consume;
+use super::pipe::{self, Pipe};
 use super::template::Template;
 use crate::out::{Failure, escape_json, warn};
 use crate::record_json::document;
@@ -25,6 +27,10 @@ pub(super) struct Printer {
     /// Set until the first tombstone, if the output would not distinguish it from an empty value.
     should_warn_of_tombstone: bool,
     buffer: Vec<u8>,
+    /// Where each record ends in `buffer`.
+    ends: Vec<usize>,
+    /// Set if a group's records go into a pipe.
+    pipe: Option<Pipe>,
 }
 
 impl Printer {
@@ -64,6 +70,8 @@ impl Printer {
                 .map(|filter| (filter.clone(), None))
                 .collect(),
             buffer: Vec::new(),
+            ends: Vec::new(),
+            pipe: Pipe::stdout().filter(|_| command.group.is_some() || command.share.is_some()),
         })
     }
 
@@ -150,6 +158,7 @@ impl Printer {
             self.buffer
                 .extend_from_slice(escape_json(&parts.append_to(json)).as_bytes());
             self.buffer.push(b'\n');
+            self.ends.push(self.buffer.len());
             return Ok(true);
         }
         for (part, json) in parts.decoded() {
@@ -164,6 +173,7 @@ impl Printer {
         }
         self.template
             .render(&mut self.buffer, (topic, partition), record, &self.null);
+        self.ends.push(self.buffer.len());
         Ok(true)
     }
 
@@ -171,17 +181,63 @@ impl Printer {
         self.buffer.len()
     }
 
-    /// Writes the buffer on another thread, because a full pipe would otherwise stop the heartbeats.
-    pub(super) async fn flush(&mut self) -> Result<(), Failure> {
-        if self.buffer.is_empty() {
-            return Ok(());
+    pub(super) fn has_pipe(&self) -> bool {
+        self.pipe.is_some()
+    }
+
+    /// Returns the most records to print before the next flush.
+    pub(super) fn window(&self) -> u64 {
+        self.pipe.as_ref().map_or(u64::MAX, Pipe::window)
+    }
+
+    /// Fails if a group's pipe has lost its reader.
+    pub(super) fn check_open(&self) -> Result<(), Failure> {
+        if self.has_pipe() && pipe::is_closed(&io::stdout(), Duration::ZERO)? {
+            return Err(Failure::Closed);
+        }
+        Ok(())
+    }
+
+    /// Writes the buffer on another thread, because a slow reader would otherwise stop the heartbeats.
+    pub(super) async fn flush(&mut self) -> Flushed {
+        if self.ends.is_empty() {
+            return Flushed::default();
         }
         let bytes = std::mem::take(&mut self.buffer);
+        let (ends, mut pipe) = (std::mem::take(&mut self.ends), self.pipe);
         let write = move || {
             let mut stdout = io::stdout().lock();
-            stdout.write_all(&bytes)?;
-            stdout.flush()
+            let (written, undelivered) = match &mut pipe {
+                Some(pipe) => {
+                    let all = pipe.taken + ends.len() as u64;
+                    let written = pipe.write(&mut stdout, &bytes, &ends);
+                    (written, (all - pipe.taken) as usize)
+                }
+                None => {
+                    let written = stdout.write_all(&bytes).and_then(|()| stdout.flush());
+                    let undelivered = if written.is_ok() { 0 } else { ends.len() };
+                    (written, undelivered)
+                }
+            };
+            let failure = written.err().map(Failure::from);
+            (
+                pipe,
+                Flushed {
+                    undelivered,
+                    failure,
+                },
+            )
         };
-        Ok(task::compute(write).await?)
+        let flushed;
+        (self.pipe, flushed) = task::compute(write).await;
+        flushed
     }
+}
+
+#[derive(Default)]
+#[must_use]
+pub(super) struct Flushed {
+    /// How many of the last records must not be committed or accepted. It is 0 without a failure.
+    pub(super) undelivered: usize,
+    pub(super) failure: Option<Failure>,
 }

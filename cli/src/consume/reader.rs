@@ -14,7 +14,7 @@ use highwater_io_real::{clock, process};
 use tokio::sync::mpsc;
 
 use super::Consume;
-use super::printer::Printer;
+use super::printer::{Flushed, Printer};
 use super::range::Range;
 use super::rebalance::{Change, Listener, Rebalance};
 use crate::out::{Failure, warn};
@@ -29,7 +29,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// How long a rebalance waits for a write to the output.
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The size of one write. A member writes less, because a commit or a rebalance waits until a slow pipe has taken it.
+/// The size of one write. A member writes less, because a commit or a rebalance waits until a slow terminal or socket has taken it.
+/// A pipe has its own limit, in records.
 const WRITE_BYTES: usize = 256 << 10;
 const MEMBER_WRITE_BYTES: usize = 4 << 10;
 
@@ -51,7 +52,7 @@ pub(super) struct Reader<'a> {
     unstarted: BTreeSet<(String, i32)>,
     /// Records that were polled and are not printed yet.
     backlog: VecDeque<ConsumerRecord>,
-    /// At every await point, this covers only records that were printed.
+    /// At every await point, this covers only records that were printed, and that have left a group's pipe.
     next: Positions,
     /// Where to stop. A partition without an entry is followed.
     ends: Positions,
@@ -107,6 +108,7 @@ impl<'a> Reader<'a> {
             started = self.start() => started?,
         }
         while !self.is_finished() {
+            self.printer.check_open()?;
             tokio::select! {
                 biased;
                 () = &mut terminated => break,
@@ -202,22 +204,32 @@ impl<'a> Reader<'a> {
     /// Prints a part of the backlog, and advances the positions after it is written.
     async fn print(&mut self) -> Result<(), Failure> {
         let max_bytes = match self.command.group {
-            Some(_) => MEMBER_WRITE_BYTES,
-            None => WRITE_BYTES,
+            Some(_) if !self.printer.has_pipe() => MEMBER_WRITE_BYTES,
+            _ => WRITE_BYTES,
         };
-        let mut printed = Positions::new();
+        let (mut printed, window) = (Vec::new(), self.printer.window());
         while self.remaining > 0
+            && (printed.len() as u64) < window
             && self.printer.buffered_bytes() < max_bytes
             && let Some(record) = self.backlog.pop_front()
         {
             let key = (record.topic.clone(), record.partition);
             if self.ends.get(&key).is_none_or(|end| record.offset < *end) {
-                printed.insert(key, record.offset + 1);
+                printed.push((key, record.offset + 1));
                 self.remaining -= u64::from(self.printer.print(record, None).await?);
             }
         }
-        self.flush().await?;
+        let flushed = self.flush().await?;
+        // A group has no filters, so the printer has each of these records.
+        printed.truncate(printed.len() - flushed.undelivered);
         self.next.extend(printed);
+        if let Some(failure) = flushed.failure {
+            // The records that were still in a closed socket have not been read, and their number is unknown.
+            if matches!(failure, Failure::Closed) && !self.printer.has_pipe() {
+                self.next.clear();
+            }
+            return Err(failure);
+        }
         if !self.backlog.is_empty() {
             return Ok(());
         }
@@ -235,7 +247,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Writes the output. If that is slow, it pauses all partitions and polls, so that the member stays in its group.
-    async fn flush(&mut self) -> Result<(), Failure> {
+    async fn flush(&mut self) -> Result<Flushed, Failure> {
         let keep_polling = async {
             clock::sleep_until(self.last_poll + POLL_TIMEOUT).await;
             for (topic, partition) in self.next.keys() {
@@ -249,7 +261,7 @@ impl<'a> Reader<'a> {
         };
         tokio::select! {
             biased;
-            flushed = self.printer.flush() => flushed,
+            flushed = self.printer.flush() => Ok(flushed),
             failed = keep_polling => failed,
         }
     }
@@ -285,11 +297,6 @@ impl<'a> Reader<'a> {
     fn has_uncommitted(&self) -> bool {
         let is_new = |(key, next)| self.committed.get(key) != Some(next);
         self.command.group.is_some() && self.next.iter().any(is_new)
-    }
-
-    /// Prevents a last commit. The records that were still in a closed pipe have not been read.
-    pub(super) fn forget_positions(&mut self) {
-        self.next.clear();
     }
 
     /// Commits and leaves the group.

@@ -7,8 +7,8 @@ use highwater_client::{AcknowledgeType, Client, KafkaShareConsumer, ShareRecord,
 use highwater_core::ErrorCode;
 use highwater_io_real::{clock, process};
 
-use super::Consume;
-use super::printer::Printer;
+use super::printer::{Flushed, Printer};
+use super::{Consume, interrupted, unless_closed};
 use crate::ops::{configs, share};
 use crate::out::{Failure, warn};
 
@@ -45,15 +45,11 @@ pub(super) async fn consume(command: &Consume, group: &str) -> Result<(), Failur
         remaining: command.count.unwrap_or(u64::MAX),
         is_unconfirmed: false,
     };
-    let interrupted = async {
-        process::terminated().await;
-        process::terminated_again().await;
-    };
     let work = async {
         let read = worker.run(command, group).await;
         let is_unconfirmed = worker.is_unconfirmed;
         let closed = worker.consumer.close().await;
-        read?;
+        unless_closed(read)?;
         if is_unconfirmed {
             return Err(Failure::Told);
         }
@@ -61,7 +57,7 @@ pub(super) async fn consume(command: &Consume, group: &str) -> Result<(), Failur
     };
     tokio::select! {
         biased;
-        () = interrupted => Err(Failure::Said("interrupted; the group may deliver the last records again".to_owned())),
+        () = interrupted() => Err(Failure::Said("interrupted; the group may deliver the last records again".to_owned())),
         done = work => done,
     }
 }
@@ -87,7 +83,8 @@ impl Worker {
         let mut last_assigned = clock::mono();
         while self.remaining > 0 && (command.follow || !self.consumer.is_idle()) {
             // A record that is acquired and not printed would lose a delivery attempt.
-            let max = self.remaining.min(MAX_RECORDS);
+            self.printer.check_open()?;
+            let max = self.remaining.min(MAX_RECORDS).min(self.printer.window());
             self.consumer.set_max_poll_records(max as usize);
             let records = tokio::select! {
                 biased;
@@ -108,12 +105,12 @@ impl Worker {
     }
 
     /// Flushes the output, and keeps `held` locked meanwhile. It adds the records of fetches in flight, whose locks would expire too.
-    async fn flush_and_renew(&mut self, held: &mut Vec<ShareRecord>) -> Result<(), Failure> {
+    async fn flush_and_renew(&mut self, held: &mut Vec<ShareRecord>) -> Result<Flushed, Failure> {
         let mut flush = pin!(self.printer.flush());
         loop {
             tokio::select! {
                 biased;
-                flushed = &mut flush => return flushed,
+                flushed = &mut flush => return Ok(flushed),
                 () = clock::sleep(RENEW_INTERVAL) => {}
             }
             held.extend(self.consumer.drain().await?);
@@ -122,15 +119,15 @@ impl Worker {
             }
             // The group may forbid renewals. If a lock is lost, accepting its record reports that.
             if self.consumer.commit().await.is_err() {
-                return flush.await;
+                return Ok(flush.await);
             }
         }
     }
 
-    /// Accepts records only after they are flushed. Closing the consumer releases any others.
+    /// Accepts records only after they are flushed, and have left the pipe. Closing the consumer releases any others.
     async fn print_and_accept(&mut self, mut records: Vec<ShareRecord>) -> Result<(), Failure> {
-        let mut printed = 0;
-        loop {
+        let (mut printed, mut failure) = (0, None);
+        while failure.is_none() {
             records.truncate(usize::try_from(self.remaining).unwrap_or(usize::MAX));
             if printed == records.len() {
                 break;
@@ -141,10 +138,16 @@ impl Worker {
                     .await?;
             }
             printed = records.len();
-            self.flush_and_renew(&mut records).await?;
+            let flushed = self.flush_and_renew(&mut records).await?;
+            (printed, failure) = (printed - flushed.undelivered, flushed.failure);
         }
+        self.accept(&records[..printed]).await?;
+        failure.map_or(Ok(()), Err)
+    }
+
+    async fn accept(&mut self, records: &[ShareRecord]) -> Result<(), Failure> {
         self.remaining -= records.len() as u64;
-        for record in &records {
+        for record in records {
             self.consumer.acknowledge(record, AcknowledgeType::Accept);
         }
         let Err(error) = self.consumer.commit().await else {
