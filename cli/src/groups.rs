@@ -54,8 +54,10 @@ enum Command {
         total: bool,
     },
     /// Reset the committed offsets, or a share group's start offsets, of a group that has no active members. Applies at once unless --dry-run is given.
-    #[command(visible_aliases = ["reset-offsets", "seek"])]
+    #[command(visible_alias = "seek")]
     Reset(reset::Reset),
+    /// Like `reset`, but applies only with --execute, as kafka-consumer-groups does. Without that or --dry-run, it previews and fails.
+    ResetOffsets(reset::Reset),
     /// Delete a group's committed offsets for a topic that it is not subscribed to.
     DeleteOffsets {
         /// The group ID.
@@ -99,6 +101,9 @@ pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
             total,
         } => lag::show(&mut client, out, groups, watch, total).await?,
         Command::Reset(command) => reset::reset(&mut client, out, &command).await?,
+        Command::ResetOffsets(command) => {
+            reset::reset_if_executed(&mut client, out, command).await?
+        }
         Command::DeleteOffsets {
             group,
             topic,

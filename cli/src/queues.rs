@@ -43,7 +43,8 @@ enum Command {
         #[command(flatten)]
         schemas: DecodeOptions,
     },
-    /// Delete a queue's jobs. Workers finish the jobs that they hold, and dead letters stay.
+    /// Delete a queue's jobs. Workers finish the jobs that they hold, and dead letters stay. So do the records that another group
+    /// has not read.
     Purge(purge::Purge),
     /// Send a queue's dead letters back to it, as new jobs.
     Redrive(Redrive),
@@ -212,6 +213,8 @@ async fn purge(client: &mut Client, out: &mut Out, options: &purge::Purge) -> Re
         "queue": options.queue,
         "records": purged.records,
         "waiting_jobs": purged.waiting_jobs,
+        "spared_records": purged.spared_records,
+        "spared_for": purged.spared_for,
         "dry_run": options.dry_run,
     });
     out.say(&options.summary(&purged), &document)

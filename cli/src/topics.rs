@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::rebalance::{self, Goal};
 use crate::ops::log_dirs;
-use crate::ops::topics::{TIMEOUT_MS, delete_topic, every, name};
+use crate::ops::topics::{TIMEOUT_MS, delete_topic, every, name, refuse_internal};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
 
@@ -53,6 +53,9 @@ enum Command {
         /// Do not fail if a topic does not exist.
         #[arg(long)]
         if_exists: bool,
+        /// Also delete an internal topic, with the state of all groups or transactions in it.
+        #[arg(long)]
+        force: bool,
     },
     /// Add partitions to a topic. This changes which partition a key maps to.
     AddPartitions(create::AddPartitions),
@@ -84,7 +87,14 @@ pub(crate) async fn topics(command: Topics) -> Result<(), Failure> {
         Command::Describe(command) => describe::describe(client, out, &command).await?,
         Command::Restore(command) => restore::restore(client, out, command).await?,
         Command::Create(command) => create::create(client, out, command).await?,
-        Command::Delete { topics, if_exists } => {
+        Command::Delete {
+            topics,
+            if_exists,
+            force,
+        } => {
+            for topic in topics.iter().filter(|_| !force) {
+                refuse_internal(topic, "deletes it")?;
+            }
             for topic in topics {
                 delete(client, out, &topic, if_exists).await?;
             }

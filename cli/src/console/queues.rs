@@ -90,18 +90,26 @@ pub(super) async fn purge(Call { client, params, .. }: Call<'_>) -> Outcome {
         params.get("confirm"),
         params.flag("finished")?,
     );
-    let expected = format!("{} {finished}", client.topic(name, false).await?.topic_id);
+    let (force, id) = (
+        params.flag("force")?,
+        client.topic(name, false).await?.topic_id,
+    );
+    let expected = format!("{id} {finished} {force}");
     if let Some(confirm) = confirm {
         check_unchanged(confirm, &expected)?;
     }
     let options = Purge {
         queue: name.to_owned(),
         finished,
+        force,
         dry_run: confirm.is_none(),
     };
     let summary = options.summary(&purge::purge(client, &options).await?);
     if confirm.is_some() {
         return done(summary);
+    }
+    if force {
+        warn("other groups lose the records that they have not read");
     }
     if !finished {
         warn("jobs that arrive before you confirm are deleted too");

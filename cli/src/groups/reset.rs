@@ -56,7 +56,7 @@ pub(super) struct Reset {
     /// Show the new offsets without committing them.
     #[arg(long)]
     dry_run: bool,
-    /// Accepted for compatibility with kafka-consumer-groups. Has no effect.
+    /// Commit the new offsets. Only `reset-offsets` needs this.
     #[arg(long, conflicts_with = "dry_run")]
     execute: bool,
 }
@@ -99,6 +99,28 @@ fn datetime(text: &str) -> Result<Position, String> {
     match position(text)? {
         time @ Position::When(When::At(_)) => Ok(time),
         _ => Err("expected a time such as 2026-12-17T09:30:00.000".to_owned()),
+    }
+}
+
+/// Kafka's spelling only previews without --execute. The failure tells a script that expects a reset that there was none.
+pub(super) async fn reset_if_executed(
+    client: &mut Client,
+    out: &mut Out,
+    mut command: Reset,
+) -> Result<(), Failure> {
+    if command.execute || command.dry_run {
+        return reset(client, out, &command).await;
+    }
+    command.dry_run = true;
+    match reset(client, out, &command)
+        .await
+        .and_then(|()| out.flush())
+    {
+        Ok(()) | Err(Failure::Closed) => Err(Failure::Said(
+            "no offset was changed: add --execute to reset them, or --dry-run to only preview"
+                .to_owned(),
+        )),
+        failed => failed,
     }
 }
 

@@ -4,6 +4,7 @@ pub(crate) mod create;
 pub(crate) mod delete;
 pub(crate) mod peek;
 pub(crate) mod purge;
+mod readers;
 
 use highwater_client::{Client, Error, When};
 use highwater_core::ErrorCode;

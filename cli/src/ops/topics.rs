@@ -5,6 +5,7 @@ pub(crate) mod describe;
 pub(crate) use highwater_client::admin::topics::{every, is_offline, name};
 use highwater_client::{Client, Error, Whom};
 use highwater_core::Offset;
+use highwater_core::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::wire::generated::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
@@ -76,6 +77,17 @@ pub(crate) async fn create_topic(client: &mut Client, topic: NewTopic) -> Result
         }
         Err(error) => Err(error.into()),
     }
+}
+
+/// Fails for a topic in which brokers keep their own state. `action` is what --force would do to it.
+pub(crate) fn refuse_internal(topic: &str, action: &str) -> Result<(), Failure> {
+    // Only Apache Kafka has the third.
+    if OFFSETS_TOPIC == topic || TRANSACTIONS_TOPIC == topic || topic == "__share_group_state" {
+        return Err(Failure::Said(format!(
+            "nothing was changed, because the brokers keep the state of groups or transactions in {topic}; --force {action} even so"
+        )));
+    }
+    Ok(())
 }
 
 pub(crate) async fn delete_topic(client: &mut Client, name: &str) -> Result<(), Error> {

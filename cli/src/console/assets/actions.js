@@ -150,7 +150,10 @@ export function purgeQueue(name) {
   ask({
     title: "Purge the queue",
     route: "purge-queue",
-    fields: [checkbox("Only the finished jobs, to free their disk space", { name: "finished", value: "true" })],
+    fields: [
+      checkbox("Only the finished jobs, to free their disk space", { name: "finished", value: "true" }),
+      checkbox("Also the records that other groups have not read (--force)", { name: "force", value: "true" }),
+    ],
     params: (values) => ({ name, ...values }),
     confirmLabel: "Purge queue",
     typedName: name,

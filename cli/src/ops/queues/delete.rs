@@ -4,7 +4,7 @@ use highwater_client::Client;
 
 use super::{
     DeadLetters, PROGRESS_SUFFIX, check_queue, dead_letter_writers, dead_letters,
-    has_queue_configs, is_unknown_topic,
+    has_queue_configs, is_unknown_topic, readers,
 };
 use crate::ops::configs::{self, DELETE, Kind};
 use crate::ops::figure::Figure;
@@ -74,21 +74,14 @@ impl Deletion {
 
     /// Names the other groups that lose their records. Returns true if it has seen all groups.
     async fn warn_of_readers(&self, client: &mut Client) -> Result<bool, Failure> {
-        let listing = groups::list(client).await?;
-        for groups::Listed { name, .. } in &listing.groups {
-            if name.strip_suffix(PROGRESS_SUFFIX).unwrap_or(name) == self.queue {
-                continue;
-            }
-            let mut partitions = lag::read(client, name).await?.partitions;
-            partitions.retain(|one| self.topics.contains(&one.topic));
-            if !partitions.is_empty() {
-                let unread: Figure = partitions.iter().map(|one| one.lag).sum();
-                warn(&format!(
-                    "group {name} reads these topics too (unread records: {unread})"
-                ));
-            }
+        let readers = readers::find(client, &self.queue, &self.topics).await?;
+        for (name, partitions) in &readers.groups {
+            let unread: Figure = partitions.iter().map(|one| one.lag).sum();
+            warn(&format!(
+                "group {name} reads these topics too (unread records: {unread})"
+            ));
         }
-        Ok(listing.is_complete)
+        Ok(readers.is_complete)
     }
 
     pub(crate) fn summary(&self) -> String {
