@@ -8,6 +8,7 @@ mod file;
 mod filter;
 mod frame;
 mod json;
+mod json_schema;
 mod options;
 mod protobuf;
 mod registry;
@@ -18,6 +19,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use avro::Avro;
+use json_schema::JsonSchema;
 use protobuf::Protobuf;
 use protobuf::files::{self, Imports};
 
@@ -43,10 +45,7 @@ type References = Vec<(String, String)>;
 enum Schema {
     Avro(Box<Avro>),
     Protobuf(Protobuf),
-    /// The data is JSON already, and is not validated.
-    Json {
-        title: Option<String>,
-    },
+    Json(Box<JsonSchema>),
 }
 
 impl Schema {
@@ -58,10 +57,15 @@ impl Schema {
         contain_panic(|| Protobuf::parse(text, imports).map(Self::Protobuf))
     }
 
-    fn json(text: &str) -> Self {
-        let json: Value = serde_json::from_str(text).unwrap_or_default();
-        Self::Json {
-            title: json["title"].as_str().map(str::to_owned),
+    fn json(text: &str, references: References) -> Self {
+        Self::Json(JsonSchema::new(text, references).into())
+    }
+
+    /// Fails if no record can be encoded.
+    fn check_encodable(&self) -> Result<(), String> {
+        match self {
+            Self::Json(schema) => schema.compiled().map(drop),
+            _ => Ok(()),
         }
     }
 
@@ -83,11 +87,11 @@ impl Schema {
                         .map(|(json, name)| (json, Some(name)))?,
                 ),
                 // Valid JSON has line breaks only between its tokens.
-                Self::Json { title } => (
+                Self::Json(schema) => (
                     "JSON Schema",
                     (
                         parse_json(bytes)?.get().replace(['\r', '\n'], " "),
-                        title.clone(),
+                        schema.title.clone(),
                     ),
                 ),
             })
@@ -105,7 +109,7 @@ impl Schema {
         contain_panic(|| match self {
             Self::Avro(schema) => schema.is_unordered(bytes),
             Self::Protobuf(schema) => schema.is_unordered(message, bytes),
-            Self::Json { .. } => Ok(false),
+            Self::Json(_) => Ok(false),
         })
     }
 
@@ -113,7 +117,7 @@ impl Schema {
         check_size(text.len())?;
         let json = parse_json(text)?;
         contain_panic(|| match self {
-            Self::Json { .. } => Ok(json.get().into()),
+            Self::Json(schema) => schema.validate(json.get()).map(|()| json.get().into()),
             // A map or a Struct would take it for an ordinary entry.
             _ if json.get().contains(json::RAW) => Err(
                 "it has a raw field (@base64); copy such a record with --input json and no schema"

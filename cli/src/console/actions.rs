@@ -197,6 +197,12 @@ pub(super) async fn produce(
                     "this tombstone deletes no key that has an older version of the subject; `highwater produce --key-version` can",
                 );
             }
+        } else {
+            let checked = state
+                .connector
+                .schemas
+                .check_unencoded(topic, part, &record);
+            checked.await.map_err(ApiError::invalid)?;
         }
     }
     if chosen.is_none() && record.key.is_none() {

@@ -99,17 +99,41 @@ impl Schemas {
         part: Part,
         subject: &str,
     ) -> Result<Encoder, String> {
-        let encoder = match (self.decoder(topic).file(part), self.registry.clone()) {
-            (Some(file), _) => Encoder::from_file(part, Arc::clone(file))?,
+        match (self.decoder(topic).file(part), self.registry.clone()) {
+            (Some(file), _) => Encoder::from_file(part, Arc::clone(file)),
             (None, Some(registry)) => {
                 let subject = subject.trim().to_owned();
-                task::compute(move || Encoder::from_subject(part, &registry, &subject, None))
-                    .await?
+                task::compute(move || Encoder::from_subject(part, &registry, &subject, None)).await
             }
-            (None, None) => return Err("the console has no schema registry".to_owned()),
+            (None, None) => Err("the console has no schema registry".to_owned()),
+        }
+    }
+
+    /// Fails unless this part may be written without an encoder: its subject is known not to exist, or it has a schema id already.
+    pub(super) async fn check_unencoded(
+        &self,
+        topic: &str,
+        part: Part,
+        record: &Record,
+    ) -> Result<(), String> {
+        let decoder = self.decoder(topic);
+        let is_exempt = part.of(record).is_none()
+            || decoder.file(part).is_some()
+            || part == Part::Key && decoder.key_format == KeyFormat::Raw;
+        let Some(registry) = decoder.registry.filter(|_| !is_exempt) else {
+            return Ok(());
         };
-        encoder.warn_if_unvalidated(subject);
-        Ok(encoder)
+        let (name, subject) = (part.name(), part.subject(topic));
+        let wanted = subject.clone();
+        match task::compute(move || registry.has_subject(&wanted)).await {
+            Ok(true) if !part.has_schema_id(record) => Err(format!(
+                "the {name} is not encoded, although the subject {subject} exists: write it as JSON, and enter that as the {name} subject"
+            )),
+            Ok(_) => Ok(()),
+            Err(why) => Err(format!(
+                "it is unknown whether the {name} needs the subject {subject}: {why}; try again once the registry responds"
+            )),
+        }
     }
 }
 

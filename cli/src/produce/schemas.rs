@@ -21,6 +21,9 @@ pub(super) struct Schemas {
     /// Encode keys with this version of --key-subject instead. A key's bytes include its schema id.
     #[arg(long, value_name = "N", requires = "key_subject")]
     key_version: Option<u32>,
+    /// Write keys as they are, although the subject TOPIC-key may exist.
+    #[arg(long, value_name = "FORMAT", value_parser = ["raw"], requires = "schema_registry", conflicts_with = "key_subject")]
+    key_format: Option<String>,
     /// Encode values with the latest version of this subject [default: TOPIC-value].
     #[arg(long, value_name = "SUBJECT[#MESSAGE]", requires = "schema_registry", conflicts_with_all = ["key_schema", "value_schema"])]
     value_subject: Option<String>,
@@ -50,7 +53,6 @@ impl Schemas {
                 let Some(file) = file else { return Ok(None) };
                 let encoder = Encoder::from_file(part, self.search_path.read(file)?)
                     .map_err(|why| format!("{file}: {why}"))?;
-                encoder.warn_if_unvalidated(file);
                 Ok::<_, String>(Some(encoder))
             };
             return Ok(Encoders {
@@ -59,10 +61,8 @@ impl Schemas {
                 key_check: Cell::default(),
             });
         };
-        let read = |part, subject: &str, version| {
-            Encoder::from_subject(part, &registry, subject, version)
-                .inspect(|encoder| encoder.warn_if_unvalidated(subject))
-        };
+        let read =
+            |part, subject: &str, version| Encoder::from_subject(part, &registry, subject, version);
         let key = self
             .key_subject
             .as_deref()
@@ -77,6 +77,7 @@ impl Schemas {
             None,
         )?;
         let key_check = match key.as_ref().map(|key| key.version) {
+            None if self.key_format.is_some() => None,
             None => Some(KeyCheck::Unencoded(registry, Part::Key.subject(topic))),
             Some(Some(version @ 2..)) if self.key_version.is_none() => {
                 Some(KeyCheck::LatestVersion(version))
@@ -114,7 +115,7 @@ impl Encoders {
     /// It may block for the first key.
     pub(super) fn encode(&self, record: &mut Record) -> Result<(), String> {
         if record.key.is_some() {
-            self.check_key(record);
+            self.check_key(record)?;
         }
         self.key
             .iter()
@@ -122,14 +123,17 @@ impl Encoders {
             .try_for_each(|encoder| encoder.encode(record))
     }
 
-    fn check_key(&self, record: &Record) {
+    fn check_key(&self, record: &Record) -> Result<(), String> {
         match self.key_check.take() {
             Some(KeyCheck::Unencoded(registry, subject)) if !Part::Key.has_schema_id(record) => {
-                // The user may have no right to that subject.
-                if registry.has_subject(&subject) == Ok(true) {
-                    warn(&format!(
-                        "keys are written as text, although the subject {subject} exists, so they replace or delete no encoded key; \
-                         add --key-subject {subject} to encode them"
+                let cure = "or --key-format raw to write keys as they are";
+                let exists = registry.has_subject(&subject).map_err(|why| {
+                    format!("it is unknown whether keys need the subject {subject}: {why}; use a login that may read it, {cure}")
+                })?;
+                if exists {
+                    return Err(format!(
+                        "the key is not encoded, although the subject {subject} exists, so it would replace or delete no encoded key; \
+                         add --key-subject {subject}, {cure}"
                     ));
                 }
             }
@@ -139,5 +143,6 @@ impl Encoders {
             )),
             other => self.key_check.set(other),
         }
+        Ok(())
     }
 }

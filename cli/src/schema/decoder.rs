@@ -184,18 +184,20 @@ fn with_file(file: &Selected, bytes: &[u8], frame: Option<Frame<'_>>) -> Result<
     }
 }
 
-/// The frame's indexes refer to the registered file, of which the local one may have only a part, or another order.
+/// The frame's indexes refer to the registered file. Where the local one disagrees, the record's message is unknown.
 fn with_protobuf_file(file: &Selected, frame: &Frame<'_>) -> Result<Decoded, String> {
+    const CURE: &str =
+        "use a file with all registered messages in their order, or --schema-registry";
     let (indexes, payload) = frame.split(true)?;
-    let decode = |message| file.schema.decode(message, payload, Some(frame.id));
-    match (decode(&indexes), file.message()) {
-        (Ok(decoded), Ok(chosen)) if file.is_message_named && chosen != indexes => Err(format!(
-            "its message indexes name {}; if the file has the registered order of messages, leave out #MESSAGE, and otherwise use --schema-registry",
+    let decoded = file.schema.decode(&indexes, payload, Some(frame.id));
+    let decoded = decoded.map_err(|why| format!("{why:.300}; {CURE}"))?;
+    if file.is_message_named && file.message()? != indexes {
+        return Err(format!(
+            "its message indexes name {}; leave out #MESSAGE, and {CURE}",
             decoded.type_name.unwrap_or_default()
-        )),
-        (Err(_), Ok(chosen)) if chosen != indexes => decode(chosen),
-        (decoded, _) => decoded,
+        ));
     }
+    Ok(decoded)
 }
 
 #[cfg(test)]
@@ -233,8 +235,9 @@ mod tests {
         };
         assert_eq!(type_of(None, 1, &[8, 1]), "Refunded");
         assert!(type_of(Some("Paid"), 1, &[8, 1]).contains("indexes name Refunded"));
-        assert_eq!(type_of(Some("Paid"), 2, &[8, 1]), "Paid");
-        assert_eq!(type_of(Some("Paid"), 9, &[8, 1]), "Paid");
+        assert_eq!(type_of(Some("Paid"), 0, &[8, 1]), "Paid");
+        assert!(type_of(Some("Paid"), 2, &[8, 1]).ends_with("--schema-registry"));
+        assert!(type_of(Some("Paid"), 9, &[8, 1]).contains("no message at [9]"));
     }
 
     #[test]

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use highwater_batches::Record;
 
-use super::{Part, Registry, Schema, Selected, frame, split_message};
-use crate::out::warn;
+use super::{Part, Registry, Selected, frame, split_message};
 
 pub(crate) struct Encoder {
     part: Part,
@@ -19,6 +18,7 @@ pub(crate) struct Encoder {
 impl Encoder {
     pub(crate) fn from_file(part: Part, selected: Arc<Selected>) -> Result<Self, String> {
         selected.message()?;
+        selected.schema.check_encodable()?;
         Ok(Self {
             part,
             selected,
@@ -39,6 +39,7 @@ impl Encoder {
             let (id, version, schema) = registry
                 .schema_of(subject, version)
                 .map_err(|why| why.to_string())?;
+            schema.check_encodable()?;
             let selected = Selected::new(schema, message)?;
             Ok(Self {
                 part,
@@ -48,16 +49,6 @@ impl Encoder {
             })
         };
         read().map_err(|why: String| format!("subject {subject}: {why}"))
-    }
-
-    /// Warns if the encoder checks only the syntax. `name` is its subject or its file.
-    pub(crate) fn warn_if_unvalidated(&self, name: &str) {
-        if let Schema::Json { .. } = self.selected.schema {
-            warn(&format!(
-                "records are not validated against the JSON Schema of {}",
-                split_message(name).0
-            ));
-        }
     }
 
     /// Null stays null, so that a tombstone remains one.
@@ -88,7 +79,7 @@ impl Encoder {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Imports;
+    use super::super::{Imports, Schema};
     use super::*;
 
     #[test]

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{Imports, References, Schema, Selected, split_message};
 use crate::text;
 
-/// Limits the search of a directory for Avro files, because it may be a whole repository.
+/// Limits the search of a directory for schema files, because it may be a whole repository.
 const MAX_SEARCHED_ENTRIES: usize = 100_000;
 
 impl Selected {
@@ -70,7 +70,7 @@ fn imports(file: &Path, given: &[PathBuf]) -> Imports {
 fn json_or_avro(text: &str, paths: &[PathBuf]) -> Result<Schema, String> {
     match serde_json::from_str::<Value>(text) {
         Ok(json) if json.get("$schema").is_some() || json["type"] == "object" => {
-            Ok(Schema::json(text))
+            Ok(Schema::json(text, files(paths, "json")?))
         }
         Ok(_) => avro(text, paths),
         // Avro allows comments.
@@ -79,18 +79,23 @@ fn json_or_avro(text: &str, paths: &[PathBuf]) -> Result<Schema, String> {
 }
 
 fn avro(text: &str, paths: &[PathBuf]) -> Result<Schema, String> {
+    Schema::avro(text, &files(paths, "avsc")?)
+}
+
+/// Reads the files in `paths`, and those with this extension in its directories.
+fn files(paths: &[PathBuf], wanted: &str) -> Result<References, String> {
     let mut others = References::new();
     // Each path, and whether the user has named it.
     let mut pending = Vec::from_iter(paths.iter().map(|path| (path.clone(), true)));
     for _ in 0..MAX_SEARCHED_ENTRIES {
         let Some((path, is_named)) = pending.pop() else {
-            return Schema::avro(text, &others);
+            return Ok(others);
         };
         if path.is_dir() && (is_named || !path.is_symlink()) {
             let entries = std::fs::read_dir(&path)
                 .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
             pending.extend(entries.flatten().map(|entry| (entry.path(), false)));
-        } else if is_named || extension(&path) == "avsc" {
+        } else if is_named || extension(&path) == wanted {
             others.push((path.display().to_string(), text::read(&path)?));
         }
     }

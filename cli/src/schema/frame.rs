@@ -42,7 +42,7 @@ impl Part {
         Frame::of(record, self).is_some()
     }
 
-    pub(super) fn of(self, record: &Record) -> Option<&[u8]> {
+    pub(crate) fn of(self, record: &Record) -> Option<&[u8]> {
         match self {
             Self::Key => record.key.as_deref(),
             Self::Value => record.value.as_deref(),

@@ -166,14 +166,15 @@ impl Registry {
             return Ok(one.schema.is_ok());
         }
         let (registry, wanted) = (Arc::clone(self), key.clone());
-        let schema = match task::compute(move || registry.compile(&registry.find(&wanted)?)).await {
-            Ok(schema) => Ok(Arc::new(schema)),
-            // A user may have no right to a subject that does not exist. The record's other lookups notice an outage.
-            Err(Error::Unavailable(why) | Error::Denied(why)) if key.0.is_some() => {
-                return Err(why);
-            }
-            Err(error) => Err(error.to_string()),
-        };
+        let schema =
+            match task::compute(move || registry.compile(&registry.find(&wanted)?, false)).await {
+                Ok(schema) => Ok(Arc::new(schema)),
+                // A user may have no right to a subject that does not exist. The record's other lookups notice an outage.
+                Err(Error::Unavailable(why) | Error::Denied(why)) if key.0.is_some() => {
+                    return Err(why);
+                }
+                Err(error) => Err(error.to_string()),
+            };
         let (mut cache, is_usable) = (self.cache(), schema.is_ok());
         // Binary data can look like any number of ids, and those must not displace real schemas.
         if cache.len() >= MAX_CACHED
@@ -222,7 +223,7 @@ impl Registry {
         }
     }
 
-    /// Returns the id, the number and the schema of a subject's version, by default the latest. It blocks.
+    /// Returns the id, the number and the schema of a subject's version, by default the latest, to write with. It blocks.
     pub(super) fn schema_of(
         &self,
         subject: &str,
@@ -233,11 +234,12 @@ impl Registry {
             |number| format!("{number}?deleted=true"),
         );
         let found = self.version(subject, &version)?;
+        check_rules(&found)?;
         let id = found["id"].as_i64().and_then(|id| id.try_into().ok());
         Ok((
             id.ok_or_else(|| self.unavailable("its response has no id"))?,
             found["version"].as_i64(),
-            self.compile(&found)?,
+            self.compile(&found, true)?,
         ))
     }
 
@@ -248,7 +250,7 @@ impl Registry {
         ))
     }
 
-    fn compile(&self, found: &Value) -> Result<Schema, Error> {
+    fn compile(&self, found: &Value, is_for_writing: bool) -> Result<Schema, Error> {
         let references = || {
             let mut all = Vec::new();
             self.read_references(found, &mut Vec::new(), &mut all)
@@ -264,7 +266,9 @@ impl Registry {
                     paths: Vec::new(),
                 },
             ),
-            "JSON" => Ok(Schema::json(text)),
+            "JSON" if is_for_writing => Ok(Schema::json(text, references()?)),
+            // Only validation needs the references.
+            "JSON" => Ok(Schema::json(text, Vec::new())),
             other => Err(format!("the schema type {other} is not supported")),
         };
         schema.map_err(Error::Unusable)
@@ -395,9 +399,40 @@ impl Registry {
     }
 }
 
+/// Fails if a serializer would apply a rule to each record, such as one that encrypts a field. Migration rules apply only to readers.
+fn check_rules(found: &Value) -> Result<(), Error> {
+    let sets = found["ruleSet"].as_object().into_iter().flatten();
+    let sets = sets.filter(|(name, _)| *name != "migrationRules");
+    let mut rules = sets.filter_map(|(_, rules)| rules.as_array()).flatten();
+    match rules.find(|rule| rule["disabled"] != true && rule["mode"] != "READ") {
+        None => Ok(()),
+        Some(rule) => Err(Error::Unusable(format!(
+            "its rule {} of the type {} cannot be applied here; write these records with a serializer that has the rule's executor",
+            rule["name"], rule["type"]
+        ))),
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    #[test]
+    fn only_rules_for_writers_are_refused() {
+        for (set, rule, is_refused) in [
+            ("domainRules", json!({"mode": "WRITEREAD"}), true),
+            ("domainRules", json!({"type": "CEL"}), true),
+            ("encodingRules", json!({"mode": "WRITE"}), true),
+            ("domainRules", json!({"mode": "READ"}), false),
+            ("domainRules", json!({"disabled": true}), false),
+            ("migrationRules", json!({"mode": "UPGRADE"}), false),
+        ] {
+            let checked = check_rules(&json!({"ruleSet": {set: [rule]}}));
+            assert_eq!(checked.is_err(), is_refused, "{set} {rule}");
+        }
+    }
 
     #[test]
     fn an_invalid_url_is_rejected_and_not_repeated() {

@@ -45,7 +45,6 @@ impl Codec {
                 let subject = register(&store, &part.subject(topic), file)?;
                 let encoder = Encoder::from_subject(part, &client, &subject, None)
                     .map_err(|why| format!("{file}: {why}"))?;
-                encoder.warn_if_unvalidated(&subject);
                 encoders.push((topic.clone(), encoder));
             }
         }
