@@ -26,6 +26,7 @@ mod sessions;
 mod survey;
 mod topics;
 
+use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +37,7 @@ use highwater_security::tls::{Role, Tls};
 use highwater_security::{Keys, Protocol};
 use serde_json::json;
 
-use crate::out::{Failure, warn};
+use crate::out::Failure;
 use crate::reach::{ConfigFile, Reach};
 use crate::schema::Registry;
 use connect::Connector;
@@ -69,6 +70,9 @@ pub(crate) struct Options {
     /// Serve HTTPS with the ssl.keystore.* keys in this properties file.
     #[arg(long, value_name = "FILE")]
     tls_config: Option<PathBuf>,
+    /// Take passwords without --tls-config on an address other than loopback, such as behind a proxy that terminates TLS.
+    #[arg(long, conflicts_with = "tls_config")]
+    allow_plain_http: bool,
     #[command(flatten)]
     schemas: SchemaOptions,
 }
@@ -88,6 +92,9 @@ pub(crate) struct Embedded {
     /// The console's --no-login.
     #[arg(long, requires = "console")]
     console_no_login: bool,
+    /// The console's --allow-plain-http.
+    #[arg(long, requires = "console")]
+    console_allow_plain_http: bool,
 }
 
 /// A console whose options are valid and whose address is bound.
@@ -108,8 +115,44 @@ struct Settings<'a> {
     skips_login: bool,
     /// The name of the flag for `skips_login`.
     no_login_flag: &'static str,
+    allows_plain_http: bool,
+    /// The flags that the refusal of plain HTTP names.
+    plain_http_cure: &'static str,
     allowed_hosts: &'a [String],
     tls: Option<Arc<Tls>>,
+}
+
+impl Settings<'_> {
+    /// Fails if the console would be open to others, or expose passwords, without the operator's consent.
+    fn connector(&self, is_loopback: bool) -> Result<Connector, String> {
+        let Self {
+            listen,
+            no_login_flag,
+            ..
+        } = self;
+        let connector = Connector::new(&self.config, self.skips_login, self.timeout)?;
+        let is_open = !connector.has_login() && !self.skips_login;
+        if is_open && connect::has_certificate(&self.config) {
+            return Err(format!(
+                "every user of the console would act as the client certificate in {}: use a SASL listener, where each user logs in, \
+                 or accept that with {no_login_flag}",
+                self.config.name
+            ));
+        }
+        if is_open && !is_loopback {
+            return Err(format!(
+                "everyone who can reach {listen} could use the console without a login: listen on 127.0.0.1, use a SASL listener, \
+                 or accept that with {no_login_flag}"
+            ));
+        }
+        if connector.has_login() && !is_loopback && self.tls.is_none() && !self.allows_plain_http {
+            return Err(format!(
+                "passwords would reach the console at {listen} as plain text: listen on 127.0.0.1, {}; see docs/console.md#access",
+                self.plain_http_cure
+            ));
+        }
+        Ok(connector)
+    }
 }
 
 impl Console {
@@ -124,35 +167,12 @@ impl Console {
     }
 
     async fn bind(settings: Settings<'_>) -> Result<Self, String> {
-        let Settings {
-            listen,
-            no_login_flag,
-            ..
-        } = settings;
-        let connector = Connector::new(&settings.config, settings.skips_login, settings.timeout)?;
-        let is_open = !connector.has_login() && !settings.skips_login;
-        if is_open && connect::has_certificate(&settings.config) {
-            return Err(format!(
-                "every user of the console would act as the client certificate in {}: use a SASL listener, where each user logs in, \
-                 or accept that with {no_login_flag}",
-                settings.config.name
-            ));
-        }
+        let listen = settings.listen;
         let failed = |error| format!("cannot serve the console: {error}");
         let bound = net::bind(listen).await.map_err(failed)?;
         let address = bound.local_addr().map_err(failed)?;
         let is_loopback = address.ip().is_loopback();
-        if is_open && !is_loopback {
-            return Err(format!(
-                "everyone who can reach {listen} could use the console without a login: listen on 127.0.0.1, use a SASL listener, \
-                 or accept that with {no_login_flag}"
-            ));
-        }
-        if connector.has_login() && !is_loopback && settings.tls.is_none() {
-            warn(
-                "the console has no TLS, so passwords cross the network as plain text; see docs/console.md#access",
-            );
-        }
+        let connector = settings.connector(is_loopback)?;
         let scheme = if settings.tls.is_some() {
             "https"
         } else {
@@ -178,12 +198,16 @@ impl Embedded {
 
     /// Checks the options of a node's console, whose first listener has this protocol. It binds no address.
     pub(crate) fn check(&self, listener: Protocol) -> Result<(), String> {
-        let config = ConfigFile::read(self.console_config.as_deref())?;
-        if config.protocol() != listener {
+        let settings = self.settings(self.console.as_deref().unwrap_or_default())?;
+        if settings.config.protocol() != listener {
             return Err("the console connects to the node's first listener, so it needs a --console-config with that listener's \
                  security.protocol; see docs/console.md#access".to_owned());
         }
-        Connector::new(&config, self.console_no_login, EMBEDDED_TIMEOUT).map(drop)
+        // An address that does not resolve is left for `bind` to report.
+        let mut addresses = settings.listen.to_socket_addrs().into_iter().flatten();
+        settings
+            .connector(addresses.all(|address| address.ip().is_loopback()))
+            .map(drop)
     }
 
     /// Returns `None` if no console was asked for.
@@ -191,17 +215,22 @@ impl Embedded {
         let Some(listen) = &self.console else {
             return Ok(None);
         };
-        let settings = Settings {
+        Console::bind(self.settings(listen)?).await.map(Some)
+    }
+
+    fn settings<'a>(&self, listen: &'a str) -> Result<Settings<'a>, String> {
+        Ok(Settings {
             listen,
             config: ConfigFile::read(self.console_config.as_deref())?,
             timeout: EMBEDDED_TIMEOUT,
             is_read_only: self.console_read_only,
             skips_login: self.console_no_login,
             no_login_flag: "--console-no-login",
+            allows_plain_http: self.console_allow_plain_http,
+            plain_http_cure: "run `highwater console` with --tls-config, or accept that with --console-allow-plain-http",
             allowed_hosts: &[],
             tls: None,
-        };
-        Console::bind(settings).await.map(Some)
+        })
     }
 }
 
@@ -226,6 +255,8 @@ async fn start(options: &Options) -> Result<server::Listening, String> {
         is_read_only: options.read_only,
         skips_login: options.no_login,
         no_login_flag: "--no-login",
+        allows_plain_http: options.allow_plain_http,
+        plain_http_cure: "serve HTTPS with --tls-config, or accept that with --allow-plain-http",
         allowed_hosts: &options.allow_host,
         tls: options.tls_config.as_deref().map(server_tls).transpose()?,
     };

@@ -77,6 +77,8 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
         is_dry_run: command.dry_run,
         skips_unknown_objects: command.skip_unknown_objects,
     };
+    // The metadata has the users' credentials.
+    highwater_io_real::process::hide_new_files_from_others();
     let started = SystemTime::now();
     let found = highwater_io_real::process::run(highwater::recover(&settings, &options));
     // A failed recovery may have created files too.

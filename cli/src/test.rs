@@ -189,7 +189,12 @@ fn client(sandbox: &Sandbox, retry_timeout: Duration) -> Result<Client, Failure>
 fn output_directory(options: &Options) -> Result<PathBuf, Failure> {
     let created = match &options.out {
         Some(path) => std::fs::create_dir_all(path).map(|()| path.clone()),
-        None => TempDir::with_prefix("highwater-test-").map(TempDir::keep),
+        // It gets the records and the program's output.
+        None => tempfile::Builder::new()
+            .prefix("highwater-test-")
+            .permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700))
+            .tempdir()
+            .map(TempDir::keep),
     };
     created.map_err(|error| {
         Failure::Said(match &options.out {

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
+use std::sync::LazyLock;
 
 use highwater_core::ErrorCode;
 use highwater_core::api::{Body, Control, Request};
-use highwater_core::metadata::ResourceType;
+use highwater_core::metadata::{ResourceType, dynamic_configs, is_valid_topic_config};
 use highwater_core::security::{Operation, Pattern, Permission, Resource, ScramMechanism};
 use highwater_core::wire::{Str, Uuid};
 
@@ -24,6 +25,13 @@ const MAX_TEXT_BYTES: usize = 1_024;
 
 /// Parts of the names of configs whose values are not logged.
 const SECRET: [&str; 5] = ["ssl.", "sasl.", "password", "secret", "key"];
+
+/// The configs that can change at run time. Any other key may be a plugin's secret, whatever its name.
+static KNOWN: LazyLock<BTreeSet<&str>> = LazyLock::new(|| {
+    let names = dynamic_configs().into_iter().map(|(_, name, _)| name);
+    // The configs of client metrics.
+    names.chain(["metrics", "interval.ms", "match"]).collect()
+});
 
 /// A request for changes. It is logged when it is dropped.
 #[derive(Debug)]
@@ -158,7 +166,9 @@ fn each<T>(items: impl IntoIterator<Item = T>, describe: impl Fn(T) -> String) -
 }
 
 fn config(key: &str, operator: &str, value: Option<&Str>) -> String {
-    let is_secret = SECRET.iter().any(|part| key.contains(part));
+    let is_unknown =
+        value.is_some_and(|value| !KNOWN.contains(key) && !is_valid_topic_config(key, value));
+    let is_secret = is_unknown || SECRET.iter().any(|part| key.contains(part));
     let value = if is_secret {
         "[hidden]".to_owned()
     } else {
@@ -394,4 +404,24 @@ fn of_offsets(request: &Body) -> Option<BTreeSet<String>> {
         }),
         _ => return None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_values_of_known_configs_are_logged() {
+        let logged = |key| config(key, "=", Some(&"7".into()));
+        for key in [
+            "retention.ms",
+            "log.retention.ms",
+            "share.delivery.count.limit",
+        ] {
+            assert_eq!(logged(key), format!("'{key}'='7'"));
+        }
+        for key in ["vendor.api.token", "DB_PASSWORD", "ssl.key.password"] {
+            assert_eq!(logged(key), format!("'{key}'=[hidden]"));
+        }
+    }
 }
