@@ -2,10 +2,10 @@
 
 use clap::Args;
 use highwater_client::Client;
-use highwater_client::health::{self, Diagnosis, Found, Health};
+use highwater_client::health::{Diagnosis, Found, Health};
 use serde_json::json;
 
-use crate::ops::health::{Report, check_stop};
+use crate::ops::health::{Report, check, check_stop};
 use crate::ops::upgrade;
 use crate::out::{Failure, Out, cell, warn};
 
@@ -28,7 +28,7 @@ pub(super) async fn show(
     if let Some(node) = options.can_stop {
         return show_can_stop(client, out, node).await;
     }
-    let health = health::check(client, &warn).await?;
+    let health = check(client).await?;
     upgrade::warn_if_unfinished(client, &health.seen.live).await;
     let (warnings, failures): (Vec<_>, Vec<_>) = health
         .diagnoses

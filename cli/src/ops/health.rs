@@ -5,17 +5,26 @@ mod report;
 
 use highwater_client::Client;
 use highwater_client::admin::complete;
-use highwater_client::health::{assess, ids, observe};
+use highwater_client::health::{Health, assess, ids, observe};
 
 use super::{brokers, moves, quorum, topics, upgrade};
 use crate::out::{Failure, warn};
 
 pub(crate) use report::{Overview, Report, StopCheck};
 
+/// Checks the cluster's health, and that all bootstrap addresses belong to the cluster.
+pub(crate) async fn check(client: &mut Client) -> Result<Health, Failure> {
+    let topics = topics::every(client).await?;
+    let mut seen = observe(client, topics, &warn).await?;
+    seen.compare_bootstrap_addresses(client, &warn).await;
+    Ok(assess(client, seen, false, &warn).await)
+}
+
 /// Checks the cluster's health, and adds the brokers, the quorum and the reassignments.
 pub(crate) async fn overview(client: &mut Client) -> Result<Overview, Failure> {
     let topics = topics::every(client).await?;
     let mut seen = observe(client, topics, &warn).await?;
+    seen.compare_bootstrap_addresses(client, &warn).await;
     // A user who may not describe the quorum must not be told that it is down.
     if seen.is_quorum_denied {
         seen.controller = seen.brokers.controller;

@@ -7,6 +7,7 @@
     reason = "hidden, and only for Highwater's own tools"
 )]
 
+mod bootstrap;
 mod copies;
 mod diagnosis;
 mod epochs;

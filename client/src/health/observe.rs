@@ -5,7 +5,7 @@ use std::time::Duration;
 use highwater_core::ErrorCode;
 use highwater_core::finding::{Cause, Kind};
 
-use super::{Found, Reports};
+use super::{Found, Reports, bootstrap};
 use crate::admin::Warn;
 use crate::admin::brokers::{self, Broker, Brokers};
 use crate::admin::quorum::{self, Quorum};
@@ -27,6 +27,8 @@ pub struct Observed {
     pub silent_voters: Vec<i32>,
     pub adding: Adding,
     pub reports: Reports,
+    /// Empty until [`Observed::compare_bootstrap_addresses`] has run.
+    foreign_addresses: Vec<String>,
 }
 
 pub fn ids(brokers: &[Broker]) -> Vec<i32> {
@@ -85,10 +87,17 @@ pub async fn observe(
         quorum,
         is_quorum_denied,
         silent_voters,
+        foreign_addresses: Vec::new(),
     })
 }
 
 impl Observed {
+    /// Asks each bootstrap address for its cluster id.
+    pub async fn compare_bootstrap_addresses(&mut self, client: &Client, warn: Warn<'_>) {
+        self.foreign_addresses =
+            bootstrap::foreign_addresses(client, &self.brokers.cluster_id, warn).await;
+    }
+
     pub(super) fn node_findings(&self) -> Vec<Found> {
         let dead = ids(&self.brokers.dead);
         let mut found = Vec::from_iter(
@@ -103,6 +112,8 @@ impl Observed {
         ] {
             found.extend(nodes.iter().map(|id| Found::new(kind, id.to_string())));
         }
+        let foreign = self.foreign_addresses.iter();
+        found.extend(foreign.map(|address| Found::new(Kind::ForeignNode, address.as_str())));
         found
     }
 

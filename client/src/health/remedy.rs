@@ -61,6 +61,10 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
         Kind::NoController => vec!["highwater start FILE    # on each voter that is down".into()],
         Kind::DeadBroker | Kind::SilentVoter => vec![format!("highwater start FILE    # on node {node}; if it is running, read its log")],
         Kind::UnreachableBroker => vec![format!("highwater cluster    # shows the address at which node {node} does not respond")],
+        Kind::ForeignNode if found.node().is_none() => {
+            let address = quoted(subject.split(' ').next().unwrap_or_default());
+            vec![format!("highwater topics list -b {address}    # shows what that cluster has; take it out of the bootstrap list, or join its node to this cluster")]
+        }
         Kind::ForeignNode => vec![format!("cat DATA/__cluster_metadata-0/cluster.id    # compare node {node} with the others, and check its log.dirs")],
         Kind::WrongClock => vec![format!("timedatectl    # on node {node}; correct its clock")],
         Kind::DelayedRetention => vec![format!("timedatectl    # on node {node}; if its clock is right, start the other nodes, or restart a single node")],

@@ -1,0 +1,47 @@
+//! Checks that the bootstrap addresses belong to one cluster. Otherwise each client uses whichever cluster it reaches first.
+
+use std::time::Duration;
+
+use highwater_core::wire::generated::MetadataRequest;
+
+use crate::admin::Warn;
+use crate::{Client, Error, Whom};
+
+/// A hung broker must not hold the check up for long. If it is in this cluster, it is reported as unreachable.
+const MAX_WAIT: Duration = Duration::from_secs(5);
+
+/// Returns the bootstrap addresses whose cluster id is not `cluster_id`, each with its own id.
+pub(super) async fn foreign_addresses(
+    client: &Client,
+    cluster_id: &str,
+    warn: Warn<'_>,
+) -> Vec<String> {
+    let mut foreign = Vec::new();
+    for address in client
+        .bootstrap
+        .iter()
+        .filter(|_| client.bootstrap.len() > 1)
+    {
+        match cluster_id_at(client, address).await {
+            Ok(id) if id == cluster_id => {}
+            Ok(id) => foreign.push(format!("{address} (cluster {id}, not {cluster_id})")),
+            Err(why) => warn(&format!(
+                "the cluster id of the bootstrap address {address} is unknown: {why}"
+            )),
+        }
+    }
+    foreign
+}
+
+async fn cluster_id_at(client: &Client, address: &str) -> Result<String, Error> {
+    // The caller's client would send later requests over any connection that it has.
+    let mut other = Client::new(address, &client.name, client.patience.min(MAX_WAIT))?;
+    other.set_security(client.security.clone());
+    let request = MetadataRequest {
+        topics: Some(Vec::new()),
+        ..MetadataRequest::default()
+    };
+    let id = other.once(Whom::Anyone, &request).await?.cluster_id;
+    let id = id.filter(|id| !id.is_empty()).map(|id| id.to_string());
+    id.ok_or_else(|| Error::Missing("the broker reports none".to_owned()))
+}
