@@ -1,6 +1,7 @@
 //! `highwater consume`.
 
 mod batches;
+pub(crate) mod front;
 mod pipe;
 mod printer;
 mod range;
@@ -25,7 +26,7 @@ use template::Template;
 #[derive(Args, Debug)]
 pub(crate) struct Consume {
     #[command(flatten)]
-    reach: Reach,
+    pub(crate) reach: Reach,
     /// The topics to read.
     #[arg(required = true, value_name = "TOPIC", value_delimiter = ',')]
     topics: Vec<String>,
@@ -92,6 +93,8 @@ pub(crate) struct Consume {
     filters: Vec<Filter>,
     #[command(flatten)]
     schemas: DecodeOptions,
+    #[arg(skip)]
+    pub(crate) front: Option<front::Front>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
@@ -140,13 +143,18 @@ fn unless_closed(read: Result<(), Failure>) -> Result<(), Failure> {
 pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
     command.topics.sort();
     command.topics.dedup();
+    run(&command).await
+}
+
+/// The topics must be distinct.
+pub(crate) async fn run(command: &Consume) -> Result<(), Failure> {
     if command.topics.iter().any(|topic| topic.contains('%')) {
         return Err(Failure::Said("a topic name cannot contain '%'; -f means --follow, and a format string needs --format".to_owned()));
     }
     if let Some(group) = &command.share {
-        return share::consume(&command, group).await;
+        return share::consume(command, group).await;
     }
-    let mut reader = Reader::new(&command)?;
+    let mut reader = Reader::new(command)?;
     let work = async {
         let read = reader.run().await;
         reader.printer.warn_of_unseen_fields();

@@ -5,7 +5,7 @@ pub(crate) mod json;
 mod lag;
 mod offsets_file;
 pub(crate) mod redrive;
-mod reset;
+pub(crate) mod reset;
 
 use clap::{Args, Subcommand};
 use highwater_client::{Client, Error, Whom};
@@ -108,7 +108,10 @@ pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
             group,
             topic,
             partition,
-        } => delete_offsets(&mut client, out, &group, &topic, &partition).await?,
+        } => {
+            let deleted = delete_offsets(&mut client, &group, &topic, &partition).await?;
+            print_deleted(out, &topic, &deleted)?
+        }
         Command::Redrive(options) => {
             redrive::redrive(&mut client, out, &options, command.reach.timeout()).await?;
         }
@@ -136,16 +139,10 @@ async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     out.rows(&["group", "state", "type"], &rows)
 }
 
-async fn delete_offsets(
-    client: &mut Client,
-    out: &mut Out,
-    group: &str,
-    topic: &str,
-    chosen: &[i32],
-) -> Result<(), Failure> {
+/// Returns the partitions with the offsets that they had.
+pub(crate) async fn delete_offsets(client: &mut Client, group: &str, topic: &str, chosen: &[i32]) -> Result<Vec<(i32, Option<i64>)>, Failure> {
     if groups::is_share_group(client, group).await {
-        let deleted = share::delete_offsets(client, (group, topic), chosen).await?;
-        return print_deleted(out, topic, &deleted);
+        return share::delete_offsets(client, (group, topic), chosen).await;
     }
     let mut offsets = client
         .committed(group)
@@ -194,7 +191,7 @@ async fn delete_offsets(
     let deleted = offsets
         .into_iter()
         .map(|(partition, offset)| (partition, Some(offset)));
-    print_deleted(out, topic, &Vec::from_iter(deleted))
+    Ok(deleted.collect())
 }
 
 fn print_deleted(

@@ -1,8 +1,12 @@
-//! Kafka's flags, exit codes and output, for the tools that health checks and set-up services call.
+//! Kafka's flags, exit codes and output, for the tools that health checks, set-up services and tutorials call.
 //!
 //! The container image links their names to this binary (`deploy/kafka-layout`). See docs/containers.md#commands.
 
 mod cluster;
+mod consumer;
+mod groups;
+mod producer;
+mod properties;
 mod topics;
 
 use std::ffi::OsString;
@@ -28,7 +32,9 @@ pub(crate) fn run(words: &[OsString]) -> Option<Result<(), Failure>> {
         "kafka-broker-api-versions" => call.run("cluster", cluster::api_versions),
         "kafka-cluster" => call.run("cluster", cluster::cluster_id),
         "cub" => call.run("cluster health", cluster::kafka_ready),
-        "kafka-console-producer" => call.run("produce", produce),
+        "kafka-console-producer" => call.run("produce", producer::produce),
+        "kafka-console-consumer" => call.run("consume", consumer::consume),
+        "kafka-consumer-groups" => call.run("groups", groups::groups),
         _ => return None,
     })
 }
@@ -103,7 +109,7 @@ struct Connection {
 
 impl Connection {
     /// Returns the arguments of one of our own commands: this connection's, and then `words`.
-    fn arguments<A: Args>(&self, timeout_seconds: u32, words: &[&str]) -> Result<A, Failure> {
+    fn arguments<A: Args>(&self, timeout_seconds: u32, words: &[String]) -> Result<A, Failure> {
         // Java resolves an empty host to this machine.
         let host = if self.bootstrap_server.starts_with(':') {
             "localhost"
@@ -119,7 +125,7 @@ impl Connection {
                 .iter()
                 .map(|file| format!("--command-config={file}")),
         );
-        all.extend(words.iter().map(|word| (*word).to_owned()));
+        all.extend_from_slice(words);
         let matches = A::augment_args(Command::new("highwater").no_binary_name(true))
             .try_get_matches_from(all);
         matches
@@ -132,22 +138,8 @@ impl Connection {
     }
 }
 
-/// Write each line of standard input to a topic.
-#[derive(Parser, Debug)]
-#[command(mut_arg("command_config", |option| option.alias("producer.config")))]
-struct Producer {
-    #[command(flatten)]
-    connection: Connection,
-    /// The topic.
-    #[arg(long)]
-    topic: String,
-}
-
-async fn produce(options: Producer, _: &mut Out) -> Result<(), Failure> {
-    crate::produce::produce(
-        options
-            .connection
-            .arguments(TIMEOUT_SECONDS, &["--", &options.topic])?,
-    )
-    .await
+/// Returns the words for one of our own commands: the flags that have a value, and then the positional arguments.
+fn words<'a>(flags: impl IntoIterator<Item = (&'a str, Option<&'a str>)>, arguments: impl IntoIterator<Item = String>) -> Vec<String> {
+    let flags = flags.into_iter().filter_map(|(flag, value)| Some(format!("--{flag}={}", value?)));
+    flags.chain(["--".to_owned()]).chain(arguments).collect()
 }

@@ -26,7 +26,7 @@ use sender::Sender;
 #[derive(Args, Debug)]
 pub(crate) struct Produce {
     #[command(flatten)]
-    reach: Reach,
+    pub(crate) reach: Reach,
     /// The topic. It is created if the cluster has auto.create.topics.enable=true.
     topic: String,
     #[command(flatten)]
@@ -167,7 +167,8 @@ impl Produce {
     }
 }
 
-pub(crate) async fn produce(command: Produce) -> Result<(), Failure> {
+/// Writes the input, and returns the number of records.
+pub(crate) async fn send(command: &Produce) -> Result<u64, Failure> {
     command.check()?;
     // Before the topic is created, so that a mistyped file name changes nothing.
     let sources = input::open(&command.input)?;
@@ -175,7 +176,7 @@ pub(crate) async fn produce(command: Produce) -> Result<(), Failure> {
         .schemas
         .encoders(&command.topic, &command.reach)
         .map_err(Failure::Said)?;
-    let mut sender = Sender::connect(&command).await?;
+    let mut sender = Sender::connect(command).await?;
     let records = input::read(command.input.clone(), sources, encoders);
     let sent = match command.transactional_id {
         None => sender.send_all(records).await,
@@ -185,7 +186,11 @@ pub(crate) async fn produce(command: Produce) -> Result<(), Failure> {
             sent = sender.send_all(records) => sent,
         },
     };
-    let (topic, count) = (&command.topic, sender.finish(sent).await?);
+    sender.finish(sent).await
+}
+
+pub(crate) async fn produce(command: Produce) -> Result<(), Failure> {
+    let (topic, count) = (&command.topic, send(&command).await?);
     let verb = if command.acks == Acks::None {
         "sent without acknowledgement"
     } else {

@@ -135,6 +135,11 @@ impl Reach {
             .clone()
     }
 
+    /// Uses these settings in place of the file.
+    pub(crate) fn set_command_config(&mut self, config: ConfigFile) {
+        self.config_file = OnceLock::from(Ok(config));
+    }
+
     /// Returns the bootstrap brokers as `HOST:PORT,...`.
     pub(crate) fn bootstrap(&self, config: &ConfigFile) -> Result<String, String> {
         let list = self.addresses(config.get("bootstrap.servers"))?;

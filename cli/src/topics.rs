@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::rebalance::{self, Goal};
 use crate::ops::log_dirs;
-use crate::ops::topics::{TIMEOUT_MS, delete_topic, every, name, refuse_internal};
+use crate::ops::topics::{TIMEOUT_MS, delete_topic, every, name, refuse_to_delete_internal};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
 
@@ -93,7 +93,7 @@ pub(crate) async fn topics(command: Topics) -> Result<(), Failure> {
             force,
         } => {
             for topic in topics.iter().filter(|_| !force) {
-                refuse_internal(topic, "deletes it")?;
+                refuse_to_delete_internal(topic)?;
             }
             for topic in topics {
                 delete(client, out, &topic, if_exists).await?;

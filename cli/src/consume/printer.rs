@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::rc::Rc;
 use std::time::Duration;
 
 use highwater_batches::Record;
@@ -9,6 +10,7 @@ use highwater_client::ConsumerRecord;
 use highwater_io_real::task;
 
 use super::Consume;
+use super::front::KafkaFormat;
 use super::pipe::{self, Pipe};
 use super::template::Template;
 use crate::out::{Failure, escape_json, warn};
@@ -18,6 +20,8 @@ use crate::schema::{Decoder, Filter, Part, Parts};
 pub(super) struct Printer {
     is_json: bool,
     template: Template,
+    /// Takes precedence over the template.
+    kafka_format: Option<Rc<KafkaFormat>>,
     null: Vec<u8>,
     decoders: BTreeMap<String, Decoder>,
     /// Each with whether any record has had its field, which is `None` before the first record.
@@ -57,6 +61,7 @@ impl Printer {
                     .iter()
                     .any(|filter| filter.part == Part::Key),
             template,
+            kafka_format: command.front.as_ref().map(|front| Rc::clone(&front.format)),
             null: command.null_marker.clone().unwrap_or_default().into(),
             should_warn_of_tombstone: command.null_marker.is_none() && command.format.is_none(),
             decoders: command
@@ -158,6 +163,12 @@ impl Printer {
             self.buffer
                 .extend_from_slice(escape_json(&parts.append_to(json)).as_bytes());
             self.buffer.push(b'\n');
+            self.ends.push(self.buffer.len());
+            return Ok(true);
+        }
+        if let Some(format) = &self.kafka_format {
+            let line = format.render((topic, partition), record);
+            self.buffer.extend(line.map_err(Failure::Said)?);
             self.ends.push(self.buffer.len());
             return Ok(true);
         }

@@ -62,6 +62,8 @@ pub(super) struct Reader<'a> {
     remaining: u64,
     next_tick: Duration,
     last_poll: Duration,
+    /// When the reader last had records, or no assignment.
+    idle_since: Duration,
 }
 
 impl<'a> Reader<'a> {
@@ -92,10 +94,11 @@ impl<'a> Reader<'a> {
             next: Positions::new(),
             ends: Positions::new(),
             committed: Positions::new(),
-            should_warn_of_from: command.from.is_some(),
+            should_warn_of_from: command.from.is_some() && command.front.is_none(),
             remaining: command.count.unwrap_or(u64::MAX),
             next_tick: clock::mono() + INTERVAL,
             last_poll: clock::mono(),
+            idle_since: clock::mono(),
         })
     }
 
@@ -115,15 +118,26 @@ impl<'a> Reader<'a> {
                 polled = self.poll() => polled?,
             }
             // A signal must not interrupt a write, because it would be unknown what to commit.
+            let is_idle = self.has_assignment && self.backlog.is_empty();
             self.print().await?;
+            if !is_idle {
+                self.idle_since = clock::mono();
+            }
         }
         Ok(())
+    }
+
+    /// Returns true if a poll has ended without records after the front's idle timeout.
+    fn has_timed_out(&self) -> bool {
+        let timeout = self.command.front.as_ref().and_then(|front| front.idle_timeout);
+        timeout.is_some_and(|timeout| self.last_poll > self.idle_since + timeout)
     }
 
     fn is_finished(&self) -> bool {
         let is_at_end = |(key, next)| self.ends.get(key).is_some_and(|end| next >= end);
         self.has_assignment
             && (self.remaining == 0
+                || self.has_timed_out()
                 || !self.range.is_endless()
                     && self.unstarted.is_empty()
                     && self.next.iter().all(is_at_end))
@@ -164,7 +178,9 @@ impl<'a> Reader<'a> {
 
     async fn on_rebalance(&mut self, rebalance: &Rebalance) -> Result<(), Failure> {
         if let Change::Assigned = rebalance.change {
-            return self.on_assigned().await;
+            self.on_assigned().await?;
+            self.idle_since = clock::mono();
+            return Ok(());
         }
         self.commit().await?;
         if self.has_uncommitted() {
@@ -207,23 +223,33 @@ impl<'a> Reader<'a> {
             Some(_) if !self.printer.has_pipe() => MEMBER_WRITE_BYTES,
             _ => WRITE_BYTES,
         };
-        let (mut printed, window) = (Vec::new(), self.printer.window());
+        let (mut printed, window, mut unprintable) = (Vec::new(), self.printer.window(), None);
         while self.remaining > 0
+            && unprintable.is_none()
             && (printed.len() as u64) < window
             && self.printer.buffered_bytes() < max_bytes
             && let Some(record) = self.backlog.pop_front()
         {
             let key = (record.topic.clone(), record.partition);
             if self.ends.get(&key).is_none_or(|end| record.offset < *end) {
-                printed.push((key, record.offset + 1));
-                self.remaining -= u64::from(self.printer.print(record, None).await?);
+                let next = record.offset + 1;
+                match self.printer.print(record, None).await {
+                    Ok(is_selected) => {
+                        printed.push((key, next));
+                        self.remaining -= u64::from(is_selected);
+                    }
+                    Err(failure) => unprintable = Some(failure),
+                }
             }
         }
         let flushed = self.flush().await?;
         // A group has no filters, so the printer has each of these records.
         printed.truncate(printed.len() - flushed.undelivered);
+        if let Some(front) = &self.command.front {
+            front.printed.update(|count| count + printed.len() as u64);
+        }
         self.next.extend(printed);
-        if let Some(failure) = flushed.failure {
+        if let Some(failure) = flushed.failure.or(unprintable) {
             // The records that were still in a closed socket have not been read, and their number is unknown.
             if matches!(failure, Failure::Closed) && !self.printer.has_pipe() {
                 self.next.clear();
@@ -296,7 +322,8 @@ impl<'a> Reader<'a> {
 
     fn has_uncommitted(&self) -> bool {
         let is_new = |(key, next)| self.committed.get(key) != Some(next);
-        self.command.group.is_some() && self.next.iter().any(is_new)
+        let commits = self.command.front.as_ref().is_none_or(|front| front.commits);
+        commits && self.command.group.is_some() && self.next.iter().any(is_new)
     }
 
     /// Commits and leaves the group.

@@ -1,9 +1,9 @@
 //! `highwater groups reset`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
-use highwater_client::{Client, When};
+use highwater_client::{Client, Committed, When};
 use serde_json::json;
 
 use super::offsets_file;
@@ -13,6 +13,8 @@ use crate::position::{POSITION, Position, position};
 use crate::text;
 
 const COLUMNS: [&str; 4] = ["topic", "partition", "before", "now"];
+
+pub(crate) const NOT_EXECUTED: &str = "no offset was changed: add --execute to reset them, or --dry-run to only preview";
 
 #[derive(Args, Debug)]
 #[command(group(ArgGroup::new("scope").required(true).multiple(true).args(["topic", "all_topics", "from_file"])))]
@@ -64,10 +66,7 @@ pub(super) struct Reset {
 impl Reset {
     fn target(&self) -> Result<Target, String> {
         if let Some(path) = &self.from_file {
-            let offsets = offsets_file::parse(&text::read(path)?, &self.group);
-            return offsets
-                .map(Target::Offsets)
-                .map_err(|why| format!("{}: {why}", path.display()));
+            return read_offsets(path, &self.group).map(Target::Offsets);
         }
         let mut selections = self.topic.clone();
         for (topic, chosen) in &mut selections {
@@ -95,7 +94,11 @@ impl Reset {
     }
 }
 
-fn datetime(text: &str) -> Result<Position, String> {
+pub(crate) fn read_offsets(path: &Path, group: &str) -> Result<Committed, String> {
+    offsets_file::parse(&text::read(path)?, group).map_err(|why| format!("{}: {why}", path.display()))
+}
+
+pub(crate) fn datetime(text: &str) -> Result<Position, String> {
     match position(text)? {
         time @ Position::When(When::At(_)) => Ok(time),
         _ => Err("expected a time such as 2026-12-17T09:30:00.000".to_owned()),
@@ -116,10 +119,7 @@ pub(super) async fn reset_if_executed(
         .await
         .and_then(|()| out.flush())
     {
-        Ok(()) | Err(Failure::Closed) => Err(Failure::Said(
-            "no offset was changed: add --execute to reset them, or --dry-run to only preview"
-                .to_owned(),
-        )),
+        Ok(()) | Err(Failure::Closed) => Err(Failure::Said(NOT_EXECUTED.to_owned())),
         failed => failed,
     }
 }

@@ -7,10 +7,10 @@ use regex_lite::Regex;
 use super::{Connection, TIMEOUT_SECONDS};
 use crate::configs::pair;
 use crate::ops::configs::{Pair, of_topic_if_allowed};
-use crate::ops::topics::{NewTopic, create_topic, delete_topic, every, is_offline, name};
-use crate::out::{Failure, Out, escape};
+use crate::ops::topics::{NewTopic, create_topic, delete_topic, every, grow_topic, is_offline, name, refuse_to_delete_internal};
+use crate::out::{Failure, Out, escape, warn};
 
-/// List, create, describe or delete topics.
+/// List, create, describe, grow or delete topics.
 #[derive(Parser, Debug)]
 #[command(group = ArgGroup::new("action").required(true))]
 pub(super) struct Options {
@@ -25,13 +25,16 @@ pub(super) struct Options {
     /// Describe topics.
     #[arg(long, group = "action")]
     describe: bool,
+    /// Raise the number of partitions to --partitions.
+    #[arg(long, group = "action", requires_all = ["topic", "partitions"], conflicts_with_all = ["replication_factor", "config"])]
+    alter: bool,
     /// Delete topics and all their records.
     #[arg(long, group = "action", requires = "topic")]
     delete: bool,
     /// The name for --create, and otherwise a regular expression.
     #[arg(long)]
     topic: Option<String>,
-    /// The new topic's number of partitions.
+    /// The number of partitions.
     #[arg(long, allow_negative_numbers = true, conflicts_with_all = ["list", "describe", "delete"])]
     partitions: Option<i32>,
     /// The new topic's replication factor.
@@ -81,15 +84,20 @@ async fn create(client: &mut Client, out: &mut Out, options: Options) -> Result<
     }
 }
 
+/// Reads Kafka's pattern for topics, in which a comma separates alternatives.
+pub(super) fn pattern(given: &str) -> Result<Regex, Failure> {
+    let pattern = given.replace(',', "|").replace(' ', "");
+    Regex::new(&format!("^(?:{})$", pattern.trim_matches(['"', '\''])))
+        .map_err(|_| Failure::Said(format!("{given} is an invalid regex.")))
+}
+
 async fn for_each_match(
     client: &mut Client,
     out: &mut Out,
     options: &Options,
 ) -> Result<(), Failure> {
     let given = options.topic.as_deref().unwrap_or(".*");
-    let pattern = given.replace(',', "|").replace(' ', "");
-    let pattern = Regex::new(&format!("^(?:{})$", pattern.trim_matches(['"', '\''])))
-        .map_err(|_| Failure::Said(format!("{given} is an invalid regex.")))?;
+    let pattern = pattern(given)?;
     let mut topics = every(client).await?;
     topics.retain(|topic| {
         pattern.is_match(name(topic)) && !(options.exclude_internal && topic.is_internal)
@@ -102,10 +110,16 @@ async fn for_each_match(
             "Topic '{given}' does not exist as expected"
         )));
     }
+    if options.delete && topics.iter().all(|topic| topic.is_internal) {
+        topics.iter().try_for_each(|topic| refuse_to_delete_internal(name(topic)))?;
+    }
     for topic in &topics {
-        match options.delete {
-            true => delete_topic(client, name(topic)).await?,
-            false => describe(client, out, topic).await?,
+        match options.partitions {
+            // A pattern such as `.*` is meant for the user's own topics.
+            _ if topic.is_internal && topics.len() > 1 && !options.describe => warn(&format!("the internal topic {} is left as it is", name(topic))),
+            Some(count) => grow_topic(client, name(topic), count, None).await?,
+            None if options.delete => delete_topic(client, name(topic)).await?,
+            None => describe(client, out, topic).await?,
         }
     }
     Ok(())

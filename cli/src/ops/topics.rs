@@ -6,6 +6,7 @@ pub(crate) use highwater_client::admin::topics::{every, is_offline, name};
 use highwater_client::{Client, Error, Whom};
 use highwater_core::Offset;
 use highwater_core::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use highwater_core::wire::generated::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
 use highwater_core::wire::generated::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
@@ -13,7 +14,7 @@ use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
 use highwater_core::wire::generated::{
-    CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
+    CreatePartitionsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
 };
 
 use super::configs::Pair;
@@ -79,12 +80,37 @@ pub(crate) async fn create_topic(client: &mut Client, topic: NewTopic) -> Result
     }
 }
 
-/// Fails for a topic in which brokers keep their own state. `action` is what --force would do to it.
-pub(crate) fn refuse_internal(topic: &str, action: &str) -> Result<(), Failure> {
+/// Raises a topic's number of partitions to `count`. `assignment` has the brokers of each new partition.
+pub(crate) async fn grow_topic(client: &mut Client, name: &str, count: i32, assignment: Option<Vec<Vec<i32>>>) -> Result<(), Error> {
+    let assignments = assignment.map(|all| {
+        let all = all.into_iter();
+        all.map(|broker_ids| CreatePartitionsAssignment { broker_ids }).collect()
+    });
+    let request = CreatePartitionsRequest {
+        topics: vec![CreatePartitionsTopic {
+            name: name.into(),
+            count,
+            assignments,
+        }],
+        timeout_ms: TIMEOUT_MS,
+        ..CreatePartitionsRequest::default()
+    };
+    let what = format!("cannot add partitions to topic {name}");
+    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
+        response.results.first().map_or((-1, None), |one| {
+            (one.error_code, one.error_message.clone())
+        })
+    });
+    asked.await.map(drop)
+}
+
+/// Fails for a topic in which the brokers keep their own state.
+pub(crate) fn refuse_to_delete_internal(topic: &str) -> Result<(), Failure> {
     // Only Apache Kafka has the third.
     if OFFSETS_TOPIC == topic || TRANSACTIONS_TOPIC == topic || topic == "__share_group_state" {
         return Err(Failure::Said(format!(
-            "nothing was changed, because the brokers keep the state of groups or transactions in {topic}; --force {action} even so"
+            "nothing was deleted, because the brokers keep the state of groups or transactions in {topic}; \
+             `highwater topics delete {topic} --force` deletes it even so"
         )));
     }
     Ok(())

@@ -1,17 +1,13 @@
 //! Creating topics and partitions.
 
 use clap::Args;
-use highwater_client::{Client, Whom};
-use highwater_core::wire::generated::CreatePartitionsRequest;
-use highwater_core::wire::generated::create_partitions_request::{
-    CreatePartitionsAssignment, CreatePartitionsTopic,
-};
+use highwater_client::Client;
 use serde_json::json;
 
-use super::{TIMEOUT_MS, summary};
+use super::summary;
 use crate::configs::pair;
 use crate::ops::configs::Pair;
-use crate::ops::topics::{NewTopic, create_topic};
+use crate::ops::topics::{NewTopic, create_topic, grow_topic};
 use crate::out::{Failure, Out};
 
 #[derive(Args, Debug)]
@@ -106,29 +102,8 @@ pub(super) async fn add_partitions(
     let name = command.topic.as_str();
     let count =
         (client.topic(name, false).await?.partitions.len() as i32).saturating_add(command.more);
-    let assignments = command.replica_assignment.map(|assignment| {
-        assignment
-            .0
-            .into_iter()
-            .map(|broker_ids| CreatePartitionsAssignment { broker_ids })
-            .collect()
-    });
-    let request = CreatePartitionsRequest {
-        topics: vec![CreatePartitionsTopic {
-            name: name.into(),
-            count,
-            assignments,
-        }],
-        timeout_ms: TIMEOUT_MS,
-        ..CreatePartitionsRequest::default()
-    };
-    let what = format!("cannot add partitions to topic {name}");
-    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
-        response.results.first().map_or((-1, None), |one| {
-            (one.error_code, one.error_message.clone())
-        })
-    });
-    asked.await?;
+    let assignment = command.replica_assignment.map(|assignment| assignment.0);
+    grow_topic(client, name, count, assignment).await?;
     out.say(
         &format!("{name} now has {count} partitions"),
         &json!({"topic": name, "partitions": count}),

@@ -93,3 +93,17 @@ fn names_cannot_control_the_terminal() {
         );
     }
 }
+
+#[test]
+fn offsets_are_not_lost_without_execute_or_force() {
+    let node = Node::start("guarded-offsets");
+    node.pipe("produce t", numbers(5));
+    node.ok("consume t -g g -n 1");
+    node.fails("groups reset-offsets g -t t --to-latest", "", "--execute");
+    node.ok("groups reset-offsets g -t t --to-latest --dry-run");
+    node.fails("topics delete t __consumer_offsets", "", "--force");
+    assert_eq!(node.ok("consume t -g g -n 1"), "1\n");
+    node.ok("groups reset-offsets g -t t --to-offset 4 --execute");
+    assert_eq!(node.ok("consume t -g g"), "4\n");
+    node.ok("topics delete __consumer_offsets --force");
+}

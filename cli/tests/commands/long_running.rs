@@ -145,3 +145,39 @@ fn records_that_met_a_closed_pipe_are_not_committed() {
         .unwrap();
     assert_eq!(node.ok("consume t -g g"), numbers(5));
 }
+
+#[test]
+fn a_reader_that_ends_loses_and_repeats_no_record() {
+    let node = Node::start("reader-ends");
+    node.ok("queues create jobs --backoff 1ms");
+    node.pipe("produce jobs", numbers(1000));
+    for group in ["--group billing", "--share jobs"] {
+        let mut seen = Vec::new();
+        // One reader takes a byte at a time, as a shell's `read` does, and the others all that is there, as `head` does.
+        for buffer_bytes in [1, 8192, 8192, 8192, 8192, 8192, 8192] {
+            let mut command = node.command(&format!("consume jobs {group} --follow"));
+            let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+            let reader = BufReader::with_capacity(buffer_bytes, child.stdout.take().unwrap());
+            seen.extend(reader.lines().take(3).map(Result::unwrap));
+            assert!(child.wait().unwrap().success());
+        }
+        let rest = node.spawn(&format!("consume jobs {group} --follow -n 979"));
+        seen.extend((0..979).map(|_| rest.read_line()));
+        seen.sort_by_key(|line| line.parse::<u32>().unwrap());
+        assert!(seen.iter().eq(numbers(1000).lines()), "{group}");
+    }
+}
+
+#[test]
+fn a_signal_does_not_commit_what_waits_in_the_pipe() {
+    let node = Node::start("reader-stalls");
+    node.pipe("produce t", numbers(5));
+    let mut child = node.command("consume t -g g").stdout(Stdio::piped()).spawn().unwrap();
+    let mut pipe = child.stdout.take().unwrap();
+    // The first record, and a part of the second.
+    pipe.read_exact(&mut [0; 3]).unwrap();
+    let pid = nix::unistd::Pid::from_raw(child.id() as i32);
+    nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGINT).unwrap();
+    assert!(child.wait().unwrap().success());
+    assert_eq!(node.ok("consume t -g g"), "1\n2\n3\n4\n");
+}

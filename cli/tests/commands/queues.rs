@@ -340,3 +340,27 @@ fn a_worker_with_a_wrong_registry_url_acquires_no_job() {
         1
     );
 }
+
+#[test]
+fn a_purge_spares_what_another_group_has_not_read() {
+    let node = Node::start("purge-spares");
+    node.ok("queues create jobs");
+    node.pipe("produce jobs", numbers(100));
+    node.ok("consume jobs -g audit -n 10");
+    node.ok("consume jobs --share jobs --follow -n 60");
+    let purge = |flags: &str| {
+        let purged = node.json(&format!("queues purge jobs{flags}"));
+        json!([purged["records"], purged["waiting_jobs"], purged["spared_records"], purged["spared_for"]])
+    };
+    assert_eq!(purge(" --finished"), json!([10, 0, 50, ["audit"]]));
+    assert_eq!(purge(""), json!([0, 40, 90, ["audit"]]));
+    assert_eq!(node.ok("consume jobs --share jobs"), "");
+    assert_eq!(node.ok("consume jobs -g audit -n 1"), "10\n");
+
+    let worker = node.spawn("consume jobs --share jobs --follow");
+    node.pipe("produce jobs", "new\n");
+    assert_eq!(worker.read_line(), "new");
+    node.fails("queues purge jobs", "", "stop the workers first, or use --force");
+    assert_eq!(purge(" --force")[0], 91);
+    assert_eq!(node.ok("consume jobs"), "");
+}
