@@ -112,6 +112,9 @@ def test_the_console_produces_with_a_schema_and_decodes_jobs(browser, cli, sandb
         expect(page.get_by_role("alert")).to_have_count(0)
     rejected = Console(sandbox["console"]).post("produce", topic="tasks", record='{"value": "{}"}', value_subject="tasks-value")
     assert rejected.status == 400 and "n: the field is missing" in str(rejected.json)
+    for text, subject in ('{"value": "{}"}', "tasks-value"), ('{"key": "7", "value": null}', "tasks-key"):
+        unencoded = Console(sandbox["console"]).post("produce", topic="tasks", record=text)
+        assert unencoded.status == 400 and f"the subject {subject} exists" in unencoded.text
     [record] = cli.json("consume tasks")
     assert (record["key"][5:], record["value"][5:]) == ("\x0e", "\x02")
 
@@ -164,9 +167,12 @@ def test_an_unavailable_registry_is_reported_and_no_record_is_skipped(binary, cl
         del paths[1:]
         with serve(binary, cli.bootstrap, "--schema-registry", url) as console:
             found = console.post("records", topic="avro").json
+            asked = list(paths)
+            refused = console.post("produce", topic="avro", record='{"value": "text"}')
+    assert refused.status == 400 and "cannot use the schema registry" in refused.text
     assert "cannot use the schema registry" in found["warnings"][0]
     assert ["value_error" in one for one in found["records"]] == [True, True]
-    assert len(paths) == 2 and "/moved" not in paths
+    assert len(asked) == 2 and "/moved" not in paths
     assert len(cli.json(f"consume avro --group g{status}")) == 2
 
 

@@ -56,15 +56,40 @@ def test_an_integer_key_is_not_taken_for_an_encoded_one(cli, sandbox):
     assert (decoded(), decoded("--key-format raw")) == (118784, None)
 
 
-def test_a_tombstone_that_may_miss_its_key_gets_a_warning(cli, sandbox):
+def test_a_tombstone_that_may_miss_its_key_is_refused_or_gets_a_warning(cli, sandbox):
     first, _ = register(sandbox, "users-key", "int"), register(sandbox, "users-key", "long")
     register(sandbox, "users-value", "int")
     produce = ["produce", "users", "--schema-registry", sandbox["registry"], "-k", "=", "--tombstone"]
-    [as_text] = warnings(cli, *produce, stdin="1=\n2=")
+    with pytest.raises(Failed, match="--key-subject users-key"):
+        cli.run(" ".join(produce), b"1=\n2=")
+    assert cli.json("consume users") == []
+    assert warnings(cli, *produce, "--key-format", "raw", stdin="1=") == []
     [as_latest] = warnings(cli, *produce, "--key-subject", "users-key", stdin="1=5\n1=\n2=")
-    assert "--key-subject users-key" in as_text and "--key-version" in as_latest
+    assert "--key-version" in as_latest
     assert warnings(cli, *produce, "--key-subject", "users-key", "--key-version", "1", stdin="1=") == []
     assert cli.json("consume users --last 1")[0]["key"].encode() == first + b"\2"
+
+
+def test_produce_refuses_what_a_serializer_would(cli):
+    order = {"properties": {"id": {"$ref": "id.json"}}, "required": ["id"]}
+    subjects = {
+        "people-value": {"schema": '"string"', "ruleSet": {"domainRules": [{"name": "pii", "type": "ENCRYPT", "mode": "WRITEREAD"}]}},
+        "checked-value": {"schemaType": "JSON", "schema": json.dumps(order),
+                          "references": [{"name": "id.json", "subject": "id", "version": 1}]},
+        "id": {"schemaType": "JSON", "schema": '{"type": "integer"}'},
+    }
+
+    def respond(request):
+        name = request.path.split("/")[2]
+        return (200, subjects[name] | {"id": 1}) if name in subjects else (403, {})
+
+    with mock_registry(respond) as url:
+        for words, line, why in [("people", b'"ann"', "ENCRYPT"), ("checked", b"{}", "missing properties"),
+                                 ("checked", b'{"id": "7"}', "at '/id'"), ("checked --key k", b'{"id": 7}', "--key-format raw")]:
+            with pytest.raises(Failed, match=why):
+                cli.run(f"produce {words} --schema-registry {url}", line)
+        cli.run(f"produce checked --schema-registry {url}", b'{"id": 7}')
+    assert [one["value"][5:] for one in cli.json("consume checked")] == ['{"id": 7}']
 
 
 def test_a_filter_and_a_peek_see_decoded_records(cli, sandbox):

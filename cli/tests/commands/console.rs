@@ -245,6 +245,38 @@ fn an_address_other_than_loopback_needs_a_login_or_a_flag() {
 }
 
 #[test]
+fn passwords_over_plain_http_need_loopback_or_consent() {
+    let config = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("console-sasl.properties");
+    std::fs::write(&config, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n").unwrap();
+    let run = |words: &str| {
+        let output = Command::new(BINARY).args(words.split(' ')).arg(&config).output().unwrap();
+        (output.status.success(), String::from_utf8(output.stderr).unwrap())
+    };
+    let (has_started, why) = run("console --listen 0.0.0.0:0 --command-config");
+    assert!(!has_started && why.contains("--allow-plain-http"), "{why}");
+    let node = "start --check --override listeners=SASL_PLAINTEXT://127.0.0.1:0 --override sasl.enabled.mechanisms=SCRAM-SHA-256";
+    for (options, is_valid) in [("127.0.0.1:0", true), ("0.0.0.0:0", false), ("0.0.0.0:0 --console-allow-plain-http", true)] {
+        let (is_accepted, why) = run(&format!("{node} --console {options} --console-config"));
+        assert!(is_accepted == is_valid && why.contains("--console-allow-plain-http") != is_valid, "{options}: {why}");
+    }
+}
+
+#[test]
+fn a_purge_spares_other_groups_unless_it_is_forced() {
+    let node = Node::start("console-purge-spares");
+    node.ok("queues create jobs");
+    node.pipe("produce jobs", numbers(5));
+    node.ok("consume jobs -g audit -n 2");
+    let console = Console::start(&node, &[]);
+    for (force, left) in [("false", "2\n3\n4\n"), ("true", "")] {
+        let mut params = json!({"name": "jobs", "force": force});
+        params["confirm"] = console.post("purge-queue", &params).1["confirm"].take();
+        assert_eq!(console.post("purge-queue", &params).0, 200);
+        assert_eq!(node.ok("consume jobs"), left);
+    }
+}
+
+#[test]
 fn a_nodes_console_needs_the_protocol_of_the_first_listener() {
     let words = ["start", "--check", "--console", "127.0.0.1:0"];
     let sasl = [

@@ -195,3 +195,21 @@ fn corrupt_former_metadata_counts_as_later() {
     );
     wait_for_health(&node, "metadata-rolled-back@1\"");
 }
+
+#[test]
+fn recover_hides_its_files_from_other_users() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let node = Node::start("recover-modes");
+    let directory = node.directory.clone();
+    node.stop();
+    std::fs::create_dir(directory.join("new")).unwrap();
+    let script = r#"umask 022 && "$0" recover --data new --from data"#;
+    let mut recover = std::process::Command::new("sh");
+    recover.args(["-c", script, crate::node::BINARY]);
+    assert!(recover.current_dir(&directory).output().unwrap().status.success());
+    let metadata = directory.join("new/__cluster_metadata-0");
+    for path in [metadata.join("journal.log"), metadata] {
+        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o007, 0);
+    }
+}
