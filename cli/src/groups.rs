@@ -140,7 +140,12 @@ async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
 }
 
 /// Returns the partitions with the offsets that they had.
-pub(crate) async fn delete_offsets(client: &mut Client, group: &str, topic: &str, chosen: &[i32]) -> Result<Vec<(i32, Option<i64>)>, Failure> {
+pub(crate) async fn delete_offsets(
+    client: &mut Client,
+    group: &str,
+    topic: &str,
+    chosen: &[i32],
+) -> Result<Vec<(i32, Option<i64>)>, Failure> {
     if groups::is_share_group(client, group).await {
         return share::delete_offsets(client, (group, topic), chosen).await;
     }

@@ -139,7 +139,12 @@ impl Connection {
 }
 
 /// Returns the words for one of our own commands: the flags that have a value, and then the positional arguments.
-fn words<'a>(flags: impl IntoIterator<Item = (&'a str, Option<&'a str>)>, arguments: impl IntoIterator<Item = String>) -> Vec<String> {
-    let flags = flags.into_iter().filter_map(|(flag, value)| Some(format!("--{flag}={}", value?)));
+fn words<'a>(
+    flags: impl IntoIterator<Item = (&'a str, Option<&'a str>)>,
+    arguments: impl IntoIterator<Item = String>,
+) -> Vec<String> {
+    let flags = flags
+        .into_iter()
+        .filter_map(|(flag, value)| Some(format!("--{flag}={}", value?)));
     flags.chain(["--".to_owned()]).chain(arguments).collect()
 }

@@ -48,12 +48,18 @@ pub(crate) struct KafkaFormat {
 
 impl KafkaFormat {
     /// Fails if a key or value does not fit its deserializer.
-    pub(super) fn render(&self, (topic, partition): (&str, i32), record: &Record) -> Result<Vec<u8>, String> {
+    pub(super) fn render(
+        &self,
+        (topic, partition): (&str, i32),
+        record: &Record,
+    ) -> Result<Vec<u8>, String> {
         let bytes = |bytes: Option<&[u8]>| bytes.unwrap_or(self.null.as_bytes()).to_vec();
         let deserialize = |how, data: Option<&[u8]>| {
             let number = match (how, data) {
                 (Deserializer::Text, _) | (_, None) => return Ok(bytes(data)),
-                (Deserializer::Integer, Some(data)) => data.try_into().map(i32::from_be_bytes).map(i64::from),
+                (Deserializer::Integer, Some(data)) => {
+                    data.try_into().map(i32::from_be_bytes).map(i64::from)
+                }
                 (Deserializer::Long, Some(data)) => data.try_into().map(i64::from_be_bytes),
             };
             number.map(|number| number.to_string().into_bytes()).map_err(|_| {
@@ -62,13 +68,18 @@ impl KafkaFormat {
         };
         let render = |column: &Column| {
             Ok(match *column {
-                Column::Timestamp if self.append_time_topics.contains(topic) => format!("LogAppendTime:{}", record.timestamp).into(),
+                Column::Timestamp if self.append_time_topics.contains(topic) => {
+                    format!("LogAppendTime:{}", record.timestamp).into()
+                }
                 Column::Timestamp => format!("CreateTime:{}", record.timestamp).into(),
                 Column::Partition => format!("Partition:{partition}").into(),
                 Column::Offset => format!("Offset:{}", record.offset).into(),
                 Column::Headers if record.headers.is_empty() => "NO_HEADERS".into(),
                 Column::Headers => {
-                    let headers = record.headers.iter().map(|one| [one.name.to_vec(), bytes(one.value.as_deref())].join(&b':'));
+                    let headers = record
+                        .headers
+                        .iter()
+                        .map(|one| [one.name.to_vec(), bytes(one.value.as_deref())].join(&b':'));
                     Vec::from_iter(headers).join(self.header_separator.as_bytes())
                 }
                 Column::Key(how) => deserialize(how, record.key.as_deref())?,

@@ -129,7 +129,11 @@ impl<'a> Reader<'a> {
 
     /// Returns true if a poll has ended without records after the front's idle timeout.
     fn has_timed_out(&self) -> bool {
-        let timeout = self.command.front.as_ref().and_then(|front| front.idle_timeout);
+        let timeout = self
+            .command
+            .front
+            .as_ref()
+            .and_then(|front| front.idle_timeout);
         timeout.is_some_and(|timeout| self.last_poll > self.idle_since + timeout)
     }
 
@@ -322,7 +326,11 @@ impl<'a> Reader<'a> {
 
     fn has_uncommitted(&self) -> bool {
         let is_new = |(key, next)| self.committed.get(key) != Some(next);
-        let commits = self.command.front.as_ref().is_none_or(|front| front.commits);
+        let commits = self
+            .command
+            .front
+            .as_ref()
+            .is_none_or(|front| front.commits);
         commits && self.command.group.is_some() && self.next.iter().any(is_new)
     }
 

@@ -14,7 +14,8 @@ use crate::text;
 
 const COLUMNS: [&str; 4] = ["topic", "partition", "before", "now"];
 
-pub(crate) const NOT_EXECUTED: &str = "no offset was changed: add --execute to reset them, or --dry-run to only preview";
+pub(crate) const NOT_EXECUTED: &str =
+    "no offset was changed: add --execute to reset them, or --dry-run to only preview";
 
 #[derive(Args, Debug)]
 #[command(group(ArgGroup::new("scope").required(true).multiple(true).args(["topic", "all_topics", "from_file"])))]
@@ -95,7 +96,8 @@ impl Reset {
 }
 
 pub(crate) fn read_offsets(path: &Path, group: &str) -> Result<Committed, String> {
-    offsets_file::parse(&text::read(path)?, group).map_err(|why| format!("{}: {why}", path.display()))
+    offsets_file::parse(&text::read(path)?, group)
+        .map_err(|why| format!("{}: {why}", path.display()))
 }
 
 pub(crate) fn datetime(text: &str) -> Result<Position, String> {

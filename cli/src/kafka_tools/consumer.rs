@@ -18,7 +18,12 @@ use crate::ops::topics::{every, name};
 use crate::out::{Failure, Out, warn};
 use crate::reach::{ConfigFile, Reach};
 
-const APPLIED: [&str; 4] = ["group.id", "auto.offset.reset", "isolation.level", "enable.auto.commit"];
+const APPLIED: [&str; 4] = [
+    "group.id",
+    "auto.offset.reset",
+    "isolation.level",
+    "enable.auto.commit",
+];
 
 /// The first lookup of a missing topic ends after this long, so that the user learns of it.
 const TOPIC_WAIT: Duration = Duration::from_secs(2);
@@ -78,26 +83,55 @@ pub(super) struct Options {
 }
 
 pub(super) async fn consume(options: Options, _: &mut Out) -> Result<(), Failure> {
-    let config = properties::of_client(&options.connection, options.consumer_property.clone(), &APPLIED)?;
+    let config = properties::of_client(
+        &options.connection,
+        options.consumer_property.clone(),
+        &APPLIED,
+    )?;
     let (mut format, start) = (options.format()?, options.start(&config)?);
-    let idle_timeout = options.timeout_ms.and_then(|ms| ms.try_into().ok()).map(Duration::from_millis);
+    let idle_timeout = options
+        .timeout_ms
+        .and_then(|ms| ms.try_into().ok())
+        .map(Duration::from_millis);
     let mut reach: Reach = options.connection.arguments(TIMEOUT_SECONDS, &[])?;
     reach.set_command_config(config.clone());
     let client = &mut reach.client()?;
     let (topics, is_new) = options.topics(client, idle_timeout).await?;
-    for topic in topics.iter().filter(|_| format.columns.contains(&Column::Timestamp)) {
+    for topic in topics
+        .iter()
+        .filter(|_| format.columns.contains(&Column::Timestamp))
+    {
         // The records do not show the type, and the user may have no right to the configs.
-        let settings = configs::read(client, Kind::Topic, topic, true).await.unwrap_or_default();
-        if settings.iter().any(|one| one.name == "message.timestamp.type" && one.value.as_deref() == Some("LogAppendTime")) {
+        let settings = configs::read(client, Kind::Topic, topic, true)
+            .await
+            .unwrap_or_default();
+        if settings.iter().any(|one| {
+            one.name == "message.timestamp.type" && one.value.as_deref() == Some("LogAppendTime")
+        }) {
             format.append_time_topics.insert(topic.clone());
         }
     }
-    let count = options.max_messages.filter(|count| *count >= 0).map(|count| count.to_string());
-    let isolation = options.isolation_level.as_deref().or_else(|| config.get("isolation.level"));
-    let group = config.get("group.id").filter(|_| options.partition.is_none());
+    let count = options
+        .max_messages
+        .filter(|count| *count >= 0)
+        .map(|count| count.to_string());
+    let isolation = options
+        .isolation_level
+        .as_deref()
+        .or_else(|| config.get("isolation.level"));
+    let group = config
+        .get("group.id")
+        .filter(|_| options.partition.is_none());
     let flags = [
         // All records of a topic that the command has waited for are new.
-        ("from", Some(if is_new && start == "latest" { "earliest" } else { start })),
+        (
+            "from",
+            Some(if is_new && start == "latest" {
+                "earliest"
+            } else {
+                start
+            }),
+        ),
         ("group", options.group.as_deref().or(group)),
         ("partition", options.partition.as_deref()),
         ("count", count.as_deref()),
@@ -109,7 +143,9 @@ pub(super) async fn consume(options: Options, _: &mut Out) -> Result<(), Failure
     command.front = Some(Front {
         format: format.into(),
         idle_timeout,
-        commits: !config.get("enable.auto.commit").is_some_and(|value| value.eq_ignore_ascii_case("false")),
+        commits: !config
+            .get("enable.auto.commit")
+            .is_some_and(|value| value.eq_ignore_ascii_case("false")),
         printed: Cell::new(0),
     });
     command.reach = reach;
@@ -126,23 +162,37 @@ impl Options {
             _ if self.from_beginning => Ok("earliest"),
             (_, None) => Ok("latest"),
             (_, Some(reset @ ("earliest" | "latest"))) => Ok(reset),
-            _ => Err(Failure::Said("auto.offset.reset must be earliest or latest in this image".to_owned())),
+            _ => Err(Failure::Said(
+                "auto.offset.reset must be earliest or latest in this image".to_owned(),
+            )),
         }
     }
 
     /// Returns the topics, and whether the command has had to create the topic or wait for it, as Kafka's consumer does.
-    async fn topics(&self, client: &mut Client, timeout: Option<Duration>) -> Result<(Vec<String>, bool), Failure> {
+    async fn topics(
+        &self,
+        client: &mut Client,
+        timeout: Option<Duration>,
+    ) -> Result<(Vec<String>, bool), Failure> {
         let Some(topic) = &self.topic else {
             let given = self.include.as_deref().unwrap_or_default();
             let (pattern, all) = (topics::pattern(given)?, every(client).await?);
             let names = all.iter().filter(|one| !one.is_internal).map(name);
-            let names = Vec::from_iter(names.filter(|name| pattern.is_match(name)).map(str::to_owned));
+            let names = Vec::from_iter(
+                names
+                    .filter(|name| pattern.is_match(name))
+                    .map(str::to_owned),
+            );
             if names.is_empty() {
-                return Err(Failure::Said(format!("no topic matches {given}; create the topics first")));
+                return Err(Failure::Said(format!(
+                    "no topic matches {given}; create the topics first"
+                )));
             }
             return Ok((names, false));
         };
-        let is_missing = |error: &highwater_client::Error| error.code() == Some(ErrorCode::UnknownTopicOrPartition.code());
+        let is_missing = |error: &highwater_client::Error| {
+            error.code() == Some(ErrorCode::UnknownTopicOrPartition.code())
+        };
         match client.topic(topic, false).await {
             Err(error) if is_missing(&error) => {}
             found => return Ok(found.map(|_| (vec![topic.clone()], false))?),
@@ -158,8 +208,16 @@ impl Options {
 
     fn format(&self) -> Result<KafkaFormat, Failure> {
         let mut given = Properties::new(self.property.clone());
-        let key = deserializer(given.take("key.deserializer").or_else(|| self.key_deserializer.clone()))?;
-        let value = deserializer(given.take("value.deserializer").or_else(|| self.value_deserializer.clone()))?;
+        let key = deserializer(
+            given
+                .take("key.deserializer")
+                .or_else(|| self.key_deserializer.clone()),
+        )?;
+        let value = deserializer(
+            given
+                .take("value.deserializer")
+                .or_else(|| self.value_deserializer.clone()),
+        )?;
         let columns = [
             ("print.timestamp", Column::Timestamp),
             ("print.partition", Column::Partition),
@@ -168,7 +226,9 @@ impl Options {
             ("print.key", Column::Key(key)),
             ("print.value", Column::Value(value)),
         ];
-        let columns = columns.into_iter().filter(|(name, _)| given.take_flag(name, *name == "print.value"));
+        let columns = columns
+            .into_iter()
+            .filter(|(name, _)| given.take_flag(name, *name == "print.value"));
         let format = KafkaFormat {
             columns: columns.map(|(_, column)| column).collect(),
             column_separator: given.take_or("key.separator", "\t"),
@@ -187,7 +247,10 @@ fn deserializer(class: Option<String>) -> Result<Deserializer, Failure> {
     let Some(class) = class else {
         return Ok(Deserializer::Text);
     };
-    match class.trim().strip_prefix("org.apache.kafka.common.serialization.") {
+    match class
+        .trim()
+        .strip_prefix("org.apache.kafka.common.serialization.")
+    {
         Some("StringDeserializer" | "ByteArrayDeserializer") => Ok(Deserializer::Text),
         Some("IntegerDeserializer") => Ok(Deserializer::Integer),
         Some("LongDeserializer") => Ok(Deserializer::Long),

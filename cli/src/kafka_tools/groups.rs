@@ -98,7 +98,9 @@ async fn consumer_groups(client: &mut Client) -> Result<Vec<Listed>, Error> {
 async fn list(client: &mut Client, out: &mut Out, options: &Options) -> Result<(), Failure> {
     let is_wanted = |wanted: &Option<String>, value: &Option<String>| match wanted.as_deref() {
         None | Some("") => true,
-        Some(list) => list.split(',').any(|one| value.as_deref() == Some(&one.trim().to_lowercase())),
+        Some(list) => list
+            .split(',')
+            .any(|one| value.as_deref() == Some(&one.trim().to_lowercase())),
     };
     let mut all = consumer_groups(client).await?;
     all.retain(|one| is_wanted(&options.state, &one.state) && is_wanted(&options.kind, &one.kind));
@@ -110,25 +112,37 @@ async fn list(client: &mut Client, out: &mut Out, options: &Options) -> Result<(
     columns.extend(options.state.as_ref().map(|_| ("STATE", 20)));
     let mut table = Table::new(&columns);
     for one in all {
-        let shown = [(&options.kind, one.kind), (&options.state, one.state)].into_iter().filter(|(asked, _)| asked.is_some());
+        let shown = [(&options.kind, one.kind), (&options.state, one.state)]
+            .into_iter()
+            .filter(|(asked, _)| asked.is_some());
         let cells = shown.map(|(_, value)| camel_case(value.as_deref().unwrap_or("unknown")));
         table.push([one.name].into_iter().chain(cells));
     }
     table.print(out)
 }
 
-async fn for_each_group(client: &mut Client, out: &mut Out, options: &Options) -> Result<(), Failure> {
+async fn for_each_group(
+    client: &mut Client,
+    out: &mut Out,
+    options: &Options,
+) -> Result<(), Failure> {
     let mut names = options.group.clone();
     if options.all_groups {
         // These hold the progress of redrives and mirrors, and belong to no consumer.
-        let is_ours = |name: &String| name.ends_with(PROGRESS_SUFFIX) || name.starts_with(NOTES_GROUP);
-        let all = consumer_groups(client).await?.into_iter().map(|one| one.name);
+        let is_ours =
+            |name: &String| name.ends_with(PROGRESS_SUFFIX) || name.starts_with(NOTES_GROUP);
+        let all = consumer_groups(client)
+            .await?
+            .into_iter()
+            .map(|one| one.name);
         names.extend(all.filter(|name| !is_ours(name)));
     }
     for name in &names {
         let kind = groups::describe(client, name).await.map(|group| group.kind);
         if matches!(kind, Ok(GroupType::Share | GroupType::Streams)) {
-            return Err(Failure::Said(format!("Group {name} is not a consumer group. See `highwater groups --help`.")));
+            return Err(Failure::Said(format!(
+                "Group {name} is not a consumer group. See `highwater groups --help`."
+            )));
         }
     }
     if options.reset_offsets {
@@ -152,32 +166,54 @@ async fn delete(client: &mut Client, out: &mut Out, names: &[String]) -> Result<
     }
     let deleted = deleted.join(", ");
     if failed.is_empty() {
-        return out.text(&format!("Deletion of requested consumer groups ({deleted}) was successful."));
+        return out.text(&format!(
+            "Deletion of requested consumer groups ({deleted}) was successful."
+        ));
     }
     print_error(out, "Deletion of some consumer groups failed:")?;
     for (name, error) in &failed {
-        out.text(&format!("* Group '{name}' could not be deleted due to: {error}"))?;
+        out.text(&format!(
+            "* Group '{name}' could not be deleted due to: {error}"
+        ))?;
     }
     if !deleted.is_empty() {
         out.line("")?;
-        out.text(&format!("These consumer groups were deleted successfully: {deleted}"))?;
+        out.text(&format!(
+            "These consumer groups were deleted successfully: {deleted}"
+        ))?;
     }
     // Clean-up scripts rely on Kafka's exit code for a group that does not exist.
-    match failed.iter().all(|(_, error)| error.code() == Some(GROUP_ID_NOT_FOUND)) {
+    match failed
+        .iter()
+        .all(|(_, error)| error.code() == Some(GROUP_ID_NOT_FOUND))
+    {
         true => Ok(()),
         false => Err(Failure::Told),
     }
 }
 
-async fn delete_offsets(client: &mut Client, out: &mut Out, names: &[String], topics: &[Selection]) -> Result<(), Failure> {
+async fn delete_offsets(
+    client: &mut Client,
+    out: &mut Out,
+    names: &[String],
+    topics: &[Selection],
+) -> Result<(), Failure> {
     for group in names {
         let mut table = Table::new(&[("TOPIC", 15), ("PARTITION", 10), ("STATUS", 15)]);
         for (topic, chosen) in topics {
-            for (partition, _) in crate::groups::delete_offsets(client, group, topic, chosen).await? {
-                table.push([topic.clone(), partition.to_string(), "Successful".to_owned()]);
+            for (partition, _) in
+                crate::groups::delete_offsets(client, group, topic, chosen).await?
+            {
+                table.push([
+                    topic.clone(),
+                    partition.to_string(),
+                    "Successful".to_owned(),
+                ]);
             }
         }
-        out.text(&format!("Request succeeded for deleting offsets from group {group}."))?;
+        out.text(&format!(
+            "Request succeeded for deleting offsets from group {group}."
+        ))?;
         out.line("")?;
         table.print(out)?;
     }

@@ -42,17 +42,36 @@ pub(super) struct Options {
 }
 
 pub(super) async fn produce(options: Options, _: &mut Out) -> Result<(), Failure> {
-    let config = properties::of_client(&options.connection, options.producer_property, &["acks", "compression.type"])?;
+    let config = properties::of_client(
+        &options.connection,
+        options.producer_property,
+        &["acks", "compression.type"],
+    )?;
     let mut reader = Properties::new(options.property);
     // Kafka takes the separator literally.
     let separator = reader.take_or("key.separator", "\t").replace('\\', r"\\");
-    let (has_key, null) = (reader.take_flag("parse.key", false), reader.take("null.marker"));
+    let (has_key, null) = (
+        reader.take_flag("parse.key", false),
+        reader.take("null.marker"),
+    );
     reader.finish("produce")?;
     let flags = [
         ("key-separator", has_key.then_some(&*separator)),
         ("null-marker", null.as_deref()),
-        ("acks", options.request_required_acks.as_deref().or_else(|| config.get("acks"))),
-        ("compression", options.compression_codec.as_deref().or_else(|| config.get("compression.type"))),
+        (
+            "acks",
+            options
+                .request_required_acks
+                .as_deref()
+                .or_else(|| config.get("acks")),
+        ),
+        (
+            "compression",
+            options
+                .compression_codec
+                .as_deref()
+                .or_else(|| config.get("compression.type")),
+        ),
     ];
     let words = super::words(flags, [options.topic]);
     let mut command: Produce = options.connection.arguments(TIMEOUT_SECONDS, &words)?;

@@ -9,16 +9,28 @@ use crate::out::{Failure, warn};
 use crate::reach::ConfigFile;
 
 /// The client settings that every command takes from `--command-config`.
-const CONNECTION_KEYS: [&str; 5] = ["bootstrap.servers", "client.id", "security.protocol", "ssl.", "sasl."];
+const CONNECTION_KEYS: [&str; 5] = [
+    "bootstrap.servers",
+    "client.id",
+    "security.protocol",
+    "ssl.",
+    "sasl.",
+];
 
 /// Returns the client's settings: those of its file, and over them `given`. `applied` are the keys that the tool applies itself.
-pub(super) fn of_client(connection: &Connection, given: Vec<Pair>, applied: &[&str]) -> Result<ConfigFile, Failure> {
-    let mut config = ConfigFile::read(connection.command_config.as_deref().map(Path::new)).map_err(Failure::Said)?;
+pub(super) fn of_client(
+    connection: &Connection,
+    given: Vec<Pair>,
+    applied: &[&str],
+) -> Result<ConfigFile, Failure> {
+    let mut config = ConfigFile::read(connection.command_config.as_deref().map(Path::new))
+        .map_err(Failure::Said)?;
     if config.name.is_empty() {
         config.name = "the client's properties".to_owned();
     }
     for (key, value) in given {
-        if !applied.contains(&&*key) && !CONNECTION_KEYS.iter().any(|known| key.starts_with(known)) {
+        if !applied.contains(&&*key) && !CONNECTION_KEYS.iter().any(|known| key.starts_with(known))
+        {
             warn(&format!("the property {key} has no effect in this image"));
         }
         config.pairs.insert(key, value);
@@ -43,12 +55,17 @@ impl Properties {
     }
 
     pub(super) fn take_flag(&mut self, key: &str, default: bool) -> bool {
-        self.take(key).map_or(default, |value| value.trim().eq_ignore_ascii_case("true"))
+        self.take(key)
+            .map_or(default, |value| value.trim().eq_ignore_ascii_case("true"))
     }
 
     /// Fails if a property is left that is not switched off, because the records would differ from what the user expects.
     pub(super) fn finish(self, own: &str) -> Result<(), Failure> {
-        match self.0.iter().find(|(_, value)| !value.trim().eq_ignore_ascii_case("false")) {
+        match self
+            .0
+            .iter()
+            .find(|(_, value)| !value.trim().eq_ignore_ascii_case("false"))
+        {
             Some((key, _)) => Err(Failure::Said(format!(
                 "this image does not support the property {key}; leave it out, or see `highwater {own} --help`"
             ))),

@@ -7,7 +7,10 @@ use regex_lite::Regex;
 use super::{Connection, TIMEOUT_SECONDS};
 use crate::configs::pair;
 use crate::ops::configs::{Pair, of_topic_if_allowed};
-use crate::ops::topics::{NewTopic, create_topic, delete_topic, every, grow_topic, is_offline, name, refuse_to_delete_internal};
+use crate::ops::topics::{
+    NewTopic, create_topic, delete_topic, every, grow_topic, is_offline, name,
+    refuse_to_delete_internal,
+};
 use crate::out::{Failure, Out, escape, warn};
 
 /// List, create, describe, grow or delete topics.
@@ -111,12 +114,17 @@ async fn for_each_match(
         )));
     }
     if options.delete && topics.iter().all(|topic| topic.is_internal) {
-        topics.iter().try_for_each(|topic| refuse_to_delete_internal(name(topic)))?;
+        topics
+            .iter()
+            .try_for_each(|topic| refuse_to_delete_internal(name(topic)))?;
     }
     for topic in &topics {
         match options.partitions {
             // A pattern such as `.*` is meant for the user's own topics.
-            _ if topic.is_internal && topics.len() > 1 && !options.describe => warn(&format!("the internal topic {} is left as it is", name(topic))),
+            _ if topic.is_internal && topics.len() > 1 && !options.describe => warn(&format!(
+                "the internal topic {} is left as it is",
+                name(topic)
+            )),
             Some(count) => grow_topic(client, name(topic), count, None).await?,
             None if options.delete => delete_topic(client, name(topic)).await?,
             None => describe(client, out, topic).await?,

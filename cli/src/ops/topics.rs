@@ -6,7 +6,9 @@ pub(crate) use highwater_client::admin::topics::{every, is_offline, name};
 use highwater_client::{Client, Error, Whom};
 use highwater_core::Offset;
 use highwater_core::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use highwater_core::wire::generated::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
+use highwater_core::wire::generated::create_partitions_request::{
+    CreatePartitionsAssignment, CreatePartitionsTopic,
+};
 use highwater_core::wire::generated::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
@@ -14,7 +16,8 @@ use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
 use highwater_core::wire::generated::{
-    CreatePartitionsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
+    CreatePartitionsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse,
+    DeleteTopicsRequest,
 };
 
 use super::configs::Pair;
@@ -81,10 +84,16 @@ pub(crate) async fn create_topic(client: &mut Client, topic: NewTopic) -> Result
 }
 
 /// Raises a topic's number of partitions to `count`. `assignment` has the brokers of each new partition.
-pub(crate) async fn grow_topic(client: &mut Client, name: &str, count: i32, assignment: Option<Vec<Vec<i32>>>) -> Result<(), Error> {
+pub(crate) async fn grow_topic(
+    client: &mut Client,
+    name: &str,
+    count: i32,
+    assignment: Option<Vec<Vec<i32>>>,
+) -> Result<(), Error> {
     let assignments = assignment.map(|all| {
         let all = all.into_iter();
-        all.map(|broker_ids| CreatePartitionsAssignment { broker_ids }).collect()
+        all.map(|broker_ids| CreatePartitionsAssignment { broker_ids })
+            .collect()
     });
     let request = CreatePartitionsRequest {
         topics: vec![CreatePartitionsTopic {

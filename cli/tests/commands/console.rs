@@ -247,17 +247,35 @@ fn an_address_other_than_loopback_needs_a_login_or_a_flag() {
 #[test]
 fn passwords_over_plain_http_need_loopback_or_consent() {
     let config = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("console-sasl.properties");
-    std::fs::write(&config, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n").unwrap();
+    std::fs::write(
+        &config,
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n",
+    )
+    .unwrap();
     let run = |words: &str| {
-        let output = Command::new(BINARY).args(words.split(' ')).arg(&config).output().unwrap();
-        (output.status.success(), String::from_utf8(output.stderr).unwrap())
+        let output = Command::new(BINARY)
+            .args(words.split(' '))
+            .arg(&config)
+            .output()
+            .unwrap();
+        (
+            output.status.success(),
+            String::from_utf8(output.stderr).unwrap(),
+        )
     };
     let (has_started, why) = run("console --listen 0.0.0.0:0 --command-config");
     assert!(!has_started && why.contains("--allow-plain-http"), "{why}");
     let node = "start --check --override listeners=SASL_PLAINTEXT://127.0.0.1:0 --override sasl.enabled.mechanisms=SCRAM-SHA-256";
-    for (options, is_valid) in [("127.0.0.1:0", true), ("0.0.0.0:0", false), ("0.0.0.0:0 --console-allow-plain-http", true)] {
+    for (options, is_valid) in [
+        ("127.0.0.1:0", true),
+        ("0.0.0.0:0", false),
+        ("0.0.0.0:0 --console-allow-plain-http", true),
+    ] {
         let (is_accepted, why) = run(&format!("{node} --console {options} --console-config"));
-        assert!(is_accepted == is_valid && why.contains("--console-allow-plain-http") != is_valid, "{options}: {why}");
+        assert!(
+            is_accepted == is_valid && why.contains("--console-allow-plain-http") != is_valid,
+            "{options}: {why}"
+        );
     }
 }
 

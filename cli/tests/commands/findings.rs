@@ -178,7 +178,10 @@ fn health_warns_of_an_unfinished_upgrade_and_keeps_its_result() {
 fn health_fails_for_bootstrap_addresses_of_two_clusters() {
     let [one, other] = ["cluster-one", "cluster-other"].map(Node::start);
     one.ok(&format!("cluster health -b {0},{0}", one.address));
-    let health = one.run(&format!("cluster health -b {},{}", one.address, other.address), "");
+    let health = one.run(
+        &format!("cluster health -b {},{}", one.address, other.address),
+        "",
+    );
     assert_eq!(health.code, 1);
     let finding = format!("nodes of another cluster\n  {} (cluster ", other.address);
     assert!(health.stdout.starts_with(&finding), "{}", health.stdout);

@@ -172,7 +172,11 @@ fn a_reader_that_ends_loses_and_repeats_no_record() {
 fn a_signal_does_not_commit_what_waits_in_the_pipe() {
     let node = Node::start("reader-stalls");
     node.pipe("produce t", numbers(5));
-    let mut child = node.command("consume t -g g").stdout(Stdio::piped()).spawn().unwrap();
+    let mut child = node
+        .command("consume t -g g")
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
     let mut pipe = child.stdout.take().unwrap();
     // The first record, and a part of the second.
     pipe.read_exact(&mut [0; 3]).unwrap();

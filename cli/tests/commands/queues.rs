@@ -350,7 +350,12 @@ fn a_purge_spares_what_another_group_has_not_read() {
     node.ok("consume jobs --share jobs --follow -n 60");
     let purge = |flags: &str| {
         let purged = node.json(&format!("queues purge jobs{flags}"));
-        json!([purged["records"], purged["waiting_jobs"], purged["spared_records"], purged["spared_for"]])
+        json!([
+            purged["records"],
+            purged["waiting_jobs"],
+            purged["spared_records"],
+            purged["spared_for"]
+        ])
     };
     assert_eq!(purge(" --finished"), json!([10, 0, 50, ["audit"]]));
     assert_eq!(purge(""), json!([0, 40, 90, ["audit"]]));
@@ -360,7 +365,11 @@ fn a_purge_spares_what_another_group_has_not_read() {
     let worker = node.spawn("consume jobs --share jobs --follow");
     node.pipe("produce jobs", "new\n");
     assert_eq!(worker.read_line(), "new");
-    node.fails("queues purge jobs", "", "stop the workers first, or use --force");
+    node.fails(
+        "queues purge jobs",
+        "",
+        "stop the workers first, or use --force",
+    );
     assert_eq!(purge(" --force")[0], 91);
     assert_eq!(node.ok("consume jobs"), "");
 }

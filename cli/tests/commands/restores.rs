@@ -207,7 +207,14 @@ fn recover_hides_its_files_from_other_users() {
     let script = r#"umask 022 && "$0" recover --data new --from data"#;
     let mut recover = std::process::Command::new("sh");
     recover.args(["-c", script, crate::node::BINARY]);
-    assert!(recover.current_dir(&directory).output().unwrap().status.success());
+    assert!(
+        recover
+            .current_dir(&directory)
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
     let metadata = directory.join("new/__cluster_metadata-0");
     for path in [metadata.join("journal.log"), metadata] {
         assert_eq!(path.metadata().unwrap().permissions().mode() & 0o007, 0);

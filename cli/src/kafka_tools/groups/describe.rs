@@ -15,7 +15,12 @@ const GROUP: (&str, usize) = ("GROUP", 15);
 const CONSUMER: (&str, usize) = ("CONSUMER-ID", 15);
 const HOST: (&str, usize) = ("HOST", 15);
 
-pub(super) async fn describe(client: &mut Client, out: &mut Out, names: &[String], options: &Options) -> Result<(), Failure> {
+pub(super) async fn describe(
+    client: &mut Client,
+    out: &mut Out,
+    names: &[String],
+    options: &Options,
+) -> Result<(), Failure> {
     for name in names {
         let group = match lag::read(client, name).await {
             // Scripts that wait for a group rely on Kafka's exit code.
@@ -27,9 +32,15 @@ pub(super) async fn describe(client: &mut Client, out: &mut Out, names: &[String
         };
         let name = escape(name);
         if group.is_stopped() {
-            let _ = writeln!(std::io::stderr(), "\nConsumer group '{name}' has no active members.");
+            let _ = writeln!(
+                std::io::stderr(),
+                "\nConsumer group '{name}' has no active members."
+            );
         } else if group.described.is_rebalancing() {
-            let _ = writeln!(std::io::stderr(), "\nWarning: Consumer group '{name}' is rebalancing.");
+            let _ = writeln!(
+                std::io::stderr(),
+                "\nWarning: Consumer group '{name}' is rebalancing."
+            );
         }
         let table = match (options.members, &options.state) {
             (true, _) => members(&group, options.verbose),
@@ -60,31 +71,71 @@ fn offsets(group: &GroupLag) -> Table {
         ("CLIENT-ID", 0),
     ]);
     for one in &group.partitions {
-        let owns = |member: &&Member| member.share.get(&one.topic).is_some_and(|all| all.contains(&one.partition));
+        let owns = |member: &&Member| {
+            member
+                .share
+                .get(&one.topic)
+                .is_some_and(|all| all.contains(&one.partition))
+        };
         let owner = group.described.members.iter().find(owns).map(identity);
-        let lag = one.committed.zip(one.end).map(|(committed, end)| end.saturating_sub(committed));
+        let lag = one
+            .committed
+            .zip(one.end)
+            .map(|(committed, end)| end.saturating_sub(committed));
         let numbers = [Some(one.partition.into()), one.committed, one.end, lag];
-        let numbers = numbers.map(|number| number.map(|number| number.to_string()).unwrap_or_default());
-        table.push([group.name.clone(), one.topic.clone()].into_iter().chain(numbers).chain(owner.unwrap_or_default()));
+        let numbers =
+            numbers.map(|number| number.map(|number| number.to_string()).unwrap_or_default());
+        table.push(
+            [group.name.clone(), one.topic.clone()]
+                .into_iter()
+                .chain(numbers)
+                .chain(owner.unwrap_or_default()),
+        );
     }
     table
 }
 
 fn members(group: &GroupLag, is_verbose: bool) -> Table {
-    let mut columns = vec![GROUP, CONSUMER, HOST, ("CLIENT-ID", 15), ("#PARTITIONS", 15)];
+    let mut columns = vec![
+        GROUP,
+        CONSUMER,
+        HOST,
+        ("CLIENT-ID", 15),
+        ("#PARTITIONS", 15),
+    ];
     if is_verbose {
-        columns.extend([("CURRENT-EPOCH", 15), ("CURRENT-ASSIGNMENT", 20), ("TARGET-EPOCH", 15), ("TARGET-ASSIGNMENT", 20)]);
+        columns.extend([
+            ("CURRENT-EPOCH", 15),
+            ("CURRENT-ASSIGNMENT", 20),
+            ("TARGET-EPOCH", 15),
+            ("TARGET-ASSIGNMENT", 20),
+        ]);
     }
     let mut table = Table::new(&columns);
     for member in &group.described.members {
         let mut row = vec![group.name.clone()];
         row.extend(identity(member));
-        row.push(member.share.values().map(Vec::len).sum::<usize>().to_string());
+        row.push(
+            member
+                .share
+                .values()
+                .map(Vec::len)
+                .sum::<usize>()
+                .to_string(),
+        );
         if is_verbose {
             let topics = member.share.iter().map(|(topic, partitions)| {
-                format!("{topic}:{}", Vec::from_iter(partitions.iter().map(i32::to_string)).join(","))
+                format!(
+                    "{topic}:{}",
+                    Vec::from_iter(partitions.iter().map(i32::to_string)).join(",")
+                )
             });
-            row.extend([String::new(), Vec::from_iter(topics).join(";"), String::new(), String::new()]);
+            row.extend([
+                String::new(),
+                Vec::from_iter(topics).join(";"),
+                String::new(),
+                String::new(),
+            ]);
         }
         table.push(row);
     }
@@ -97,8 +148,18 @@ async fn state(client: &mut Client, group: &GroupLag) -> Result<Table, Failure> 
         ..FindCoordinatorRequest::default()
     };
     let what = format!("group {}", group.name);
-    let found = client.ask(Whom::Anyone, &what, &request, |found| (found.error_code, found.error_message.clone())).await?;
-    let mut table = Table::new(&[GROUP, ("COORDINATOR (ID)", 25), ("ASSIGNMENT-STRATEGY", 20), ("STATE", 20), ("#MEMBERS", 0)]);
+    let found = client
+        .ask(Whom::Anyone, &what, &request, |found| {
+            (found.error_code, found.error_message.clone())
+        })
+        .await?;
+    let mut table = Table::new(&[
+        GROUP,
+        ("COORDINATOR (ID)", 25),
+        ("ASSIGNMENT-STRATEGY", 20),
+        ("STATE", 20),
+        ("#MEMBERS", 0),
+    ]);
     table.push([
         group.name.clone(),
         format!("{}:{}  ({})", found.host, found.port, found.node_id),

@@ -37,7 +37,13 @@ pub(super) struct Options {
     #[arg(long, group = "target", requires = "topics", value_name = "DURATION", value_parser = age)]
     by_duration: Option<Position>,
     /// Add N to each offset.
-    #[arg(long, group = "target", requires = "topics", value_name = "N", allow_negative_numbers = true)]
+    #[arg(
+        long,
+        group = "target",
+        requires = "topics",
+        value_name = "N",
+        allow_negative_numbers = true
+    )]
     shift_by: Option<i64>,
     /// Take the offsets from the output of --export.
     #[arg(long, group = "target", value_name = "FILE", conflicts_with = "topics")]
@@ -54,21 +60,41 @@ pub(super) struct Options {
 }
 
 fn age(text: &str) -> Result<Position, String> {
-    let age = text.parse().and_then(|span: Span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
+    let age = text
+        .parse()
+        .and_then(|span: Span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
     let age = age.map_err(|_| "expected a duration such as PT15M or P1DT12H")?;
-    Ok(Position::When(When::At((time::now() - age.as_millis() as i64).max(0))))
+    Ok(Position::When(When::At(
+        (time::now() - age.as_millis() as i64).max(0),
+    )))
 }
 
 impl Options {
     fn movement(&self) -> Movement {
-        let edge = Position::When(if self.to_latest { When::End } else { When::Start });
-        let to = self.to_datetime.or(self.by_duration).or_else(|| self.to_offset.map(Position::Offset));
-        let shift = if self.to_current { Some(0) } else { self.shift_by };
+        let edge = Position::When(if self.to_latest {
+            When::End
+        } else {
+            When::Start
+        });
+        let to = self
+            .to_datetime
+            .or(self.by_duration)
+            .or_else(|| self.to_offset.map(Position::Offset));
+        let shift = if self.to_current {
+            Some(0)
+        } else {
+            self.shift_by
+        };
         shift.map_or_else(|| Movement::To(to.unwrap_or(edge)), Movement::By)
     }
 }
 
-pub(super) async fn reset(client: &mut Client, out: &mut Out, names: &[String], all: &super::Options) -> Result<(), Failure> {
+pub(super) async fn reset(
+    client: &mut Client,
+    out: &mut Out,
+    names: &[String],
+    all: &super::Options,
+) -> Result<(), Failure> {
     let (options, mut plans) = (&all.reset, Vec::new());
     // All groups are planned first, so that a mistake in one changes none.
     for group in names {
@@ -84,24 +110,45 @@ pub(super) async fn reset(client: &mut Client, out: &mut Out, names: &[String], 
             Some(path) => Target::Offsets(read_offsets(path, group).map_err(Failure::Said)?),
             None => Target::Selected(all.topic.clone(), options.movement()),
         };
-        let request = Reset { group, target, share: false, dry_run: true };
+        let request = Reset {
+            group,
+            target,
+            share: false,
+            dry_run: true,
+        };
         plans.push((group, reset::run(client, &request).await?));
     }
-    let mut table = Table::new(&[("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 0)]);
+    let mut table = Table::new(&[
+        ("GROUP", 15),
+        ("TOPIC", 15),
+        ("PARTITION", 10),
+        ("NEW-OFFSET", 0),
+    ]);
     let mut csv = Vec::new();
     for (group, (before, after)) in &plans {
         if options.execute {
-            client.commit_all(group, (Default::default(), -1), after).await?;
+            client
+                .commit_all(group, (Default::default(), -1), after)
+                .await?;
         }
         for change in reset::changes(before, after) {
-            let row = [group.as_str(), change.topic, &change.partition.to_string(), &change.after.to_string()].map(str::to_owned);
+            let row = [
+                group.as_str(),
+                change.topic,
+                &change.partition.to_string(),
+                &change.after.to_string(),
+            ]
+            .map(str::to_owned);
             // Kafka leaves out the column if it is asked for one group.
             csv.push(row[usize::from(all.group.len() == 1)..].join(","));
             table.push(row);
         }
     }
     let printed = match options.export {
-        true => csv.iter().try_for_each(|line| out.text(line)).and_then(|()| out.line("")),
+        true => csv
+            .iter()
+            .try_for_each(|line| out.text(line))
+            .and_then(|()| out.line("")),
         false => out.line("").and_then(|()| table.print(out)),
     };
     if options.execute || options.dry_run {

@@ -22,7 +22,12 @@ impl Table {
     pub(super) fn push(&mut self, cells: impl IntoIterator<Item = String>) {
         let shown = |text: String| escape(if text.is_empty() { "-" } else { &text }).into_owned();
         let row = Vec::from_iter(cells.into_iter().map(shown));
-        for (width, text) in self.widths.iter_mut().zip(&row).filter(|(width, _)| **width > 0) {
+        for (width, text) in self
+            .widths
+            .iter_mut()
+            .zip(&row)
+            .filter(|(width, _)| **width > 0)
+        {
             *width = text.chars().count().max(*width);
         }
         self.rows.push(row);
@@ -30,7 +35,10 @@ impl Table {
 
     pub(super) fn print(&self, out: &mut Out) -> Result<(), Failure> {
         self.rows.iter().try_for_each(|row| {
-            let cells = row.iter().zip(&self.widths).map(|(text, width)| format!("{text:width$}"));
+            let cells = row
+                .iter()
+                .zip(&self.widths)
+                .map(|(text, width)| format!("{text:width$}"));
             out.line(Vec::from_iter(cells).join(" "))
         })
     }
