@@ -94,7 +94,7 @@ const ROUTES: &[Route] = routes![
     Action POST "/api/redrive" ["name", "skip_failed", "confirm"] => actions::redrive,
     Action POST "/api/delete-group" ["name", "confirm"] => actions::delete_group,
     Action POST "/api/create-queue" ["name", "partitions", "replicas", "job_timeout", "max_deliveries", "backoff"] => queues::create,
-    Action POST "/api/purge-queue" ["name", "finished", "confirm"] => queues::purge,
+    Action POST "/api/purge-queue" ["name", "finished", "force", "confirm"] => queues::purge,
     Action POST "/api/delete-queue" ["name", "confirm"] => queues::delete,
     Action POST "/api/fault" ["fault", "node", "nodes", "ms", "topic", "partition", "group", "api"] => actions::fault,
 ];
