@@ -80,7 +80,6 @@ impl Encoder {
 #[cfg(test)]
 mod tests {
     use super::super::{Imports, Schema};
-    use super::*;
 
     #[test]
     fn a_map_is_unordered_from_its_second_entry_on() {

@@ -11,6 +11,10 @@ use super::{References, contain_panic};
 /// The base of relative references in a schema without an `$id`.
 const BASE: &str = "schema:///";
 
+/// The validator recurses for each subschema at each level of a record, with up to this much stack in an unoptimised build.
+const STACK_BYTES_PER_STEP: usize = 64 << 10;
+const MAX_STACK_BYTES: usize = 1 << 30;
+
 pub(super) struct JsonSchema {
     pub(super) title: Option<String>,
     text: String,
@@ -56,10 +60,32 @@ impl JsonSchema {
     pub(super) fn validate(&self, text: &str) -> Result<(), String> {
         let (schemas, index) = self.compiled()?;
         let json = serde_json::from_str(text).map_err(|error| format!("invalid JSON: {error}"))?;
-        schemas
-            .validate(&json, *index)
-            .map_err(|error| format!("it violates the JSON Schema {:.500}", first_cause(&error)))
+        let validate = || {
+            let result = schemas.validate(&json, *index);
+            result.map_err(|error| {
+                format!("it violates the JSON Schema {:.500}", first_cause(&error))
+            })
+        };
+        let stack_bytes = (levels(&json) * schemas.size() + 8).saturating_mul(STACK_BYTES_PER_STEP);
+        std::thread::scope(|scope| {
+            let thread = std::thread::Builder::new().stack_size(stack_bytes.min(MAX_STACK_BYTES));
+            let thread = thread
+                .spawn_scoped(scope, validate)
+                .map_err(|error| format!("cannot start the validator: {error}"))?;
+            thread
+                .join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        })
     }
+}
+
+fn levels(json: &Value) -> usize {
+    let below = match json {
+        Value::Array(items) => items.iter().map(levels).max(),
+        Value::Object(members) => members.values().map(levels).max(),
+        _ => None,
+    };
+    1 + below.unwrap_or(0)
 }
 
 /// Describes the first violation. No single branch is to blame for a failed `anyOf` or `oneOf`.
