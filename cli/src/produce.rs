@@ -177,7 +177,7 @@ pub(crate) async fn send(command: &Produce) -> Result<u64, Failure> {
         .encoders(&command.topic, &command.reach)
         .map_err(Failure::Said)?;
     let mut sender = Sender::connect(command).await?;
-    let records = input::read(command.input.clone(), sources, encoders);
+    let records = input::read(command.input.clone(), sources, encoders)?;
     let sent = match command.transactional_id {
         None => sender.send_all(records).await,
         Some(_) => tokio::select! {

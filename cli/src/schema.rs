@@ -28,6 +28,7 @@ pub(crate) use encoder::Encoder;
 pub(crate) use files::serialized;
 pub(crate) use filter::Filter;
 pub(crate) use frame::{Part, SchemaId};
+pub(crate) use json_schema::spawn_encoding;
 pub(crate) use options::{DecodeOptions, SearchPath};
 pub(crate) use registry::{Lookup, Registry};
 

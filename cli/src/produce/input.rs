@@ -14,7 +14,7 @@ use super::lines::{Lines, MAX_BYTES, check_size};
 use super::schemas::Encoders;
 use super::{Input, InputFormat};
 use crate::out::{Failure, warn};
-use crate::{record_json, text, time};
+use crate::{record_json, schema, text, time};
 
 /// How many records are read ahead of the broker.
 const READ_AHEAD: usize = 10_000;
@@ -56,13 +56,17 @@ pub(super) fn open(input: &Input) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Starts to read on a separate thread, because a read from a terminal or a pipe blocks.
-pub(super) fn read(input: Input, paths: Vec<PathBuf>, encoders: Encoders) -> Entries {
+pub(super) fn read(
+    input: Input,
+    paths: Vec<PathBuf>,
+    encoders: Encoders,
+) -> Result<Entries, Failure> {
     if input.file.is_empty() && input.format == InputFormat::Lines && std::io::stdin().is_terminal()
     {
         eprintln!("Type one record per line. Press Ctrl-D to finish.");
     }
     let (sender, entries) = mpsc::channel(READ_AHEAD);
-    std::thread::spawn(move || {
+    let spawned = schema::spawn_encoding(move || {
         for path in paths {
             let source = if path == Path::new("-") {
                 "standard input".into()
@@ -82,7 +86,8 @@ pub(super) fn read(input: Input, paths: Vec<PathBuf>, encoders: Encoders) -> Ent
             }
         }
     });
-    entries
+    spawned.map_err(|error| Failure::Said(format!("cannot start to read the input: {error}")))?;
+    Ok(entries)
 }
 
 struct Parser<'a> {

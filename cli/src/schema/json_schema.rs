@@ -1,5 +1,6 @@
 //! Validates JSON against a JSON Schema. A `$ref` reaches only the schemas that are passed in, never a file or a URL.
 
+use std::cell::Cell;
 use std::error::Error;
 use std::sync::OnceLock;
 
@@ -14,6 +15,22 @@ const BASE: &str = "schema:///";
 /// The validator recurses for each subschema at each level of a record, with up to this much stack in an unoptimised build.
 const STACK_BYTES_PER_STEP: usize = 64 << 10;
 const MAX_STACK_BYTES: usize = 1 << 30;
+const LARGE_STACK_BYTES: usize = 256 << 20;
+
+thread_local! {
+    /// How much of this thread's stack the validator may use.
+    static STACK_BYTES: Cell<usize> = const { Cell::new(1 << 20) };
+}
+
+/// Starts a thread for many records. On a smaller stack, most would each need a thread of their own.
+pub(crate) fn spawn_encoding(work: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
+    let thread = std::thread::Builder::new().stack_size(LARGE_STACK_BYTES);
+    let work = || {
+        STACK_BYTES.set(LARGE_STACK_BYTES / 2);
+        work();
+    };
+    thread.spawn(work).map(drop)
+}
 
 pub(super) struct JsonSchema {
     pub(super) title: Option<String>,
@@ -49,11 +66,9 @@ impl JsonSchema {
         // Confluent's serializers assume this draft.
         compiler.set_default_draft(Draft::V7);
         compiler.use_loader(Box::new(Loader(self.references.clone())));
-        let index = compiler
-            .add_resource(BASE, json)
-            .and_then(|()| compiler.compile(BASE, &mut schemas));
-        let index =
-            index.map_err(|error| format!("{error:#}").replace(BASE, "").replace('\n', " "))?;
+        let describe = |error| format!("{error:#}").replace(BASE, "").replace('\n', " ");
+        compiler.add_resource(BASE, json).map_err(describe)?;
+        let index = compiler.compile(BASE, &mut schemas).map_err(describe)?;
         Ok((schemas, index))
     }
 
@@ -67,6 +82,9 @@ impl JsonSchema {
             })
         };
         let stack_bytes = (levels(&json) * schemas.size() + 8).saturating_mul(STACK_BYTES_PER_STEP);
+        if stack_bytes <= STACK_BYTES.get() {
+            return validate();
+        }
         std::thread::scope(|scope| {
             let thread = std::thread::Builder::new().stack_size(stack_bytes.min(MAX_STACK_BYTES));
             let thread = thread
