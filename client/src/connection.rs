@@ -16,6 +16,9 @@ use tokio::sync::oneshot;
 
 use crate::io::{clock, net, task};
 
+/// Like Kafka's `socket.connection.setup.timeout.ms`. The address of a deleted pod never responds, and only a retry resolves the name again.
+const MAX_CONNECT_TIME: Duration = Duration::from_secs(10);
+
 /// Bytes of decoded structures that an answer may make: generous, for who asks has chosen whom.
 const BUDGET: usize = 64 << 20;
 
@@ -115,7 +118,7 @@ impl Connection {
         limit: Duration,
         tls: Option<&Tls>,
     ) -> io::Result<Self> {
-        let (reader, writer) = within(limit, net::connect(resolved)).await?;
+        let (reader, writer) = within(limit.min(MAX_CONNECT_TIME), net::connect(resolved)).await?;
         let (mut reader, mut writer) = (
             Incoming::new(Socket(reader)),
             stream::Writer::new(Socket(writer)),
