@@ -67,8 +67,9 @@ def check_volumes(machine: Machine, podman: Podman) -> None:
     with node(podman, f"--volume=empty:{KAFKAS}", "--hostname=kafka", "--env=KAFKA_CFG_LISTENERS=PLAINTEXT://:9092") as log:
         assert "PLAINTEXT://kafka:9092" in log, log
         assert podman("exec", "node", "highwater", "consume", "orders") == "kept\n"
-    with node(podman, "--volume=other:/kafka", mounted, "--user=appuser") as log:
-        assert "at /kafka, so removing the container loses the records" in log, log
+    done = podman.attempt("run", "--rm", "--volume=other:/kafka", "highwater")
+    assert done.returncode == 1 and "at /kafka, so removing the container loses the records: set KAFKA_LOG_DIRS=/kafka" in done.stderr, done
+    with node(podman, "--volume=other:/kafka", "--env=KAFKA_LOG_DIRS=/kafka", mounted, "--user=appuser"):
         assert "partitions 7" in run(machine.binary, "topics", "create", "orders")
 
     volume = podman.directory / "of-kafka"
@@ -120,7 +121,7 @@ def check(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
     with engine(machine, directory) as podman:
         check_commands(podman)
         check_volumes(machine, podman)
-        for style in "apache", "bitnami", "confluent":
+        for style in "apache", "bitnami", "confluent", "wurstmeister":
             check_swapped_file(machine, podman, SWAPPED / f"{style}.yaml")
         check_own_file(machine, podman)
         return measure(machine, podman)
