@@ -41,18 +41,21 @@ def work(address: str, worker: int, commits: list[int], stop: threading.Event) -
 def check(address: str, cut: dict[str, Any], original: dict[str, list[Record]]) -> int:
     restored = {topic: read(address, topic) for topic in TOPICS}
     consumer = Consumer({"bootstrap.servers": address, "group.id": "workers", "log_level": 0})
+    excludes = any(row["excluded"] for row in cut["partitions"])
     for row in cut["partitions"]:
         topic, partition = row["topic"], row["partition"]
         start, end = consumer.get_watermark_offsets(TopicPartition(topic, partition), 60)
         # Each transaction that is open at the cut gets an abort marker. One that was committed just after the cut has its marker replaced.
-        markers = range(0 if row["excluded"] else 1, WORKERS + 1) if row["stable"] < row["end"] else range(1)
+        is_open = topic != "input" and row["stable"] < row["end"]
+        markers = range(0 if excludes else 1, WORKERS + 1) if is_open else range(1)
         require(start == row["start"] and end - row["end"] in markers, f"{row} was restored as {start} to {end}")
         wanted = [one for one in original[topic] if one.partition == partition and start <= one.offset < row["end"]]
         found = [one for one in restored[topic] if one.partition == partition]
         missing = [one for one in wanted if one not in found]
         require(all(one in wanted for one in found), f"{row} has records that were never committed")
-        aborted = end - row["end"] + row["excluded"]
-        require(len(missing) <= aborted and all(one.offset >= row["stable"] for one in missing), f"{row} lacks {missing}")
+        # Such a cut also leaves out the latest input, which is in no transaction.
+        limit = row["end"] - row["stable"] if topic == "input" and excludes else end - row["end"] + row["excluded"]
+        require(len(missing) <= limit and all(one.offset >= row["stable"] for one in missing), f"{row} lacks {missing}")
     keys = {record.key.decode() for record in restored["output"]}
     require(len(cut["offsets"]) == WORKERS, f"the cut has the offsets {cut['offsets']}")
     for row in cut["offsets"]:

@@ -95,6 +95,7 @@ fn a_backup_of_format_3_is_restored() {
     assert!(!values(0).is_empty() && values(0) == values(1));
     let written = node.ok("consume pairs --isolation-level read_uncommitted");
     assert!(written.len() > 2 * values(0).len());
+    assert_eq!(node.ok("consume receipts"), values(0));
 }
 
 /// `ci/tools/fixtures/write_backup.py` wrote the fixtures.

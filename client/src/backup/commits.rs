@@ -3,7 +3,8 @@
 //! The partitions of a cut end at slightly different moments, and the markers of one transaction arrive at different moments too. So a pass
 //! reads the high watermarks twice. The first are the *boundary*. It then waits for the markers of all committed transactions, and reads
 //! the ends. A transaction with a marker below the boundary is therefore whole below the ends, and so are its producer's earlier ones.
-//! The cut keeps those, and turns the markers of all others into aborts.
+//! The cut keeps those, and turns the markers of all others into aborts. It then also leaves out the records beyond the boundary that are in no
+//! transaction, because they may be the output of a consumer that has read one of those others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use highwater_core::mirror::COPIED_PRODUCER;
 use highwater_core::records::{CommitNumber, Header, Marker, check_stored};
 use highwater_core::{Offset, mutant};
 
-use super::manifest::Excluded;
+use super::manifest::{Excluded, Manifest};
 use crate::mirror::{Offsets, Place, headers};
 
 /// A commit marker that ends a transaction with records in its partition.
@@ -52,6 +53,8 @@ pub(super) struct Commits {
     producers: BTreeMap<i64, BTreeMap<Place, Series>>,
     /// `None` in a pass that reads the high watermarks only once.
     boundary: Option<Offsets>,
+    /// The earliest boundary that a producer has.
+    first_boundary: Option<Offsets>,
     /// The producers that need another boundary. The others keep an earlier one. `None` stands for all producers.
     undecided: Option<BTreeSet<i64>>,
 }
@@ -75,7 +78,7 @@ impl Commits {
         self.boundary = boundary;
     }
 
-    /// Drops the earlier boundaries, because the copy lacks records whose successors or output may be beyond them.
+    /// Drops the earlier boundaries. That is necessary if the copy lacks records, whose successors or output may be beyond them.
     pub(super) fn reconsider(&mut self) {
         self.undecided = None;
     }
@@ -140,13 +143,32 @@ impl Commits {
                 undecided.insert(*producer);
             }
         }
+        if self.undecided.is_none() {
+            self.first_boundary = boundary.cloned();
+        }
         let first = undecided.first().copied();
         self.undecided = boundary.map(|_| undecided);
         first
     }
 
+    /// Stores what a restore leaves out.
+    pub(super) fn add_to(&self, manifest: &mut Manifest) {
+        let mut excluded = self.excluded();
+        let boundary = self
+            .first_boundary
+            .as_ref()
+            .filter(|_| !excluded.is_empty());
+        for place in Vec::from_iter(manifest.logs().map(|(place, _)| place)) {
+            let log = manifest.log_mut(&place).expect("it was just listed");
+            log.excluded = excluded.remove(&place).unwrap_or_default();
+            let plain_end = boundary.map(|all| all.get(&place).copied().unwrap_or(0));
+            log.plain_end = plain_end.filter(|end| *end < log.end);
+        }
+        manifest.has_decided_commits = true;
+    }
+
     /// Returns the transactions that a restore aborts in a partition, although their commit markers were copied.
-    pub(super) fn excluded(&self) -> BTreeMap<Place, Vec<Excluded>> {
+    fn excluded(&self) -> BTreeMap<Place, Vec<Excluded>> {
         let mut excluded = BTreeMap::<_, Vec<_>>::new();
         mutant!(BackupSplitsTransactions => return excluded);
         for (place, series) in self.producers.values().flatten() {

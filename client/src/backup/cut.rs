@@ -23,6 +23,8 @@ const MAX_PASSES: usize = 20;
 
 /// How long a run looks for a boundary that suits a producer whose markers it cannot match.
 const BOUNDARY_TIMEOUT: Duration = Duration::from_secs(20);
+/// Until then it looks for one that suits all producers, because a producer's transactions may depend on another's.
+const COMMON_BOUNDARY_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Run {
     pub(super) async fn reach_cut(
@@ -54,11 +56,8 @@ impl Run {
             ids,
         };
         self.copy_to_cut(&committed, wait).await?;
-        let (mut excluded, manifest) = (self.commits().excluded(), &mut self.draft.manifest);
-        manifest.has_decided_commits = true;
-        for place in Vec::from_iter(manifest.logs().map(|(place, _)| place)) {
-            self.draft.log(&place).excluded = excluded.remove(&place).unwrap_or_default();
-        }
+        let commits = self.commits.take().unwrap_or_default();
+        commits.add_to(&mut self.draft.manifest);
         committed.add_to(&mut self.draft);
         self.warn_of_open_transactions(&stable, &pending.written);
         Ok(())
@@ -70,7 +69,7 @@ impl Run {
 
     /// Repeats the pass until it has no flaw, and each producer has a boundary.
     async fn copy_to_cut(&mut self, committed: &Committed, wait: TransactionWait) -> Result<()> {
-        let (mut flawed_passes, mut deadline) = (0, None);
+        let (mut flawed_passes, mut began) = (0, None);
         loop {
             let has_boundary = self.commits().has_any();
             if let Some(flaw) = self.copy_to_new_ends(committed, wait).await? {
@@ -83,9 +82,14 @@ impl Run {
             let Some(producer) = self.commits().decide() else {
                 return Ok(());
             };
-            if has_boundary
-                && clock::mono() >= *deadline.get_or_insert(clock::mono() + BOUNDARY_TIMEOUT)
-            {
+            if !has_boundary {
+                continue;
+            }
+            let now = clock::mono();
+            let waited = now - *began.get_or_insert(now);
+            if waited < COMMON_BOUNDARY_TIMEOUT {
+                self.commits().reconsider();
+            } else if waited >= BOUNDARY_TIMEOUT {
                 self.draft.warn(format!(
                     "the cut may have a part of a transaction of producer {producer}, which commits too often for this cluster's markers: \
                      back up from a machine nearer to the brokers, or use a client with Kafka's transaction version 2"

@@ -39,7 +39,7 @@ impl Committed {
         draft.manifest.logs_mut().for_each(|log| log.groups.clear());
         let is_confirmed = self.is_confirmed;
         mutant!(BackupTrustsUnconfirmedGroups => is_confirmed = true);
-        let (mut shares, mut is_any_earlier) = (Shares::new(), false);
+        let (mut shares, mut rewound) = (Shares::new(), BTreeSet::new());
         for (group, offsets) in &self.groups {
             for (place, (offset, metadata)) in offsets {
                 let name = place.0.as_str();
@@ -60,11 +60,16 @@ impl Committed {
                     false => (log.end.min(*offset), metadata.to_string()),
                 };
                 // Without an offset, or with one below the log start, `auto.offset.reset=latest` would skip the records.
-                let (earlier, metadata) = earlier
-                    .filter(|it| it.0 >= log.start)
-                    .unwrap_or((log.start, "".into()));
+                let (how, (earlier, metadata)) = match earlier.filter(|it| it.0 >= log.start) {
+                    Some(earlier) => ("keeps its offsets of the previous cut", earlier),
+                    None => (
+                        "gets the log start, and repeats all input",
+                        (log.start, "".into()),
+                    ),
+                };
                 if !is_confirmed && earlier < stored.0 {
-                    (stored, is_any_earlier) = ((earlier, metadata.to_string()), true);
+                    stored = (earlier, metadata.to_string());
+                    rewound.insert((group, how));
                 }
                 log.groups.insert(group.to_string(), stored);
                 if let Some(configs) = self.shares.get(group) {
@@ -74,8 +79,8 @@ impl Committed {
                 }
             }
         }
-        if is_any_earlier {
-            draft.warn("the groups keep their earlier offsets, because an open transaction may have their output".to_owned());
+        for (group, how) in rewound {
+            draft.warn(format!("an open transaction may have the output of group {group}, so in this cut the group {how}"));
         }
         let manifest = &mut draft.manifest;
         let warnings = share_warnings(&shares, |topic| manifest.topics.contains_key(topic));

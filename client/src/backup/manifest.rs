@@ -68,6 +68,9 @@ pub struct Log {
     /// The transactions that this cut aborts although it has their commit markers, in the order of those.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub excluded: Vec<Excluded>,
+    /// From this offset on, the cut has only the records of transactions. The others may result from an excluded one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub plain_end: Option<Offset>,
     /// The size of the last full copy.
     pub(super) full_bytes: u64,
     /// Set while the partition is being copied from its start.
@@ -146,7 +149,13 @@ impl Log {
     /// Returns the offset below which a restore has every committed record.
     pub fn stable(&self) -> Offset {
         let excluded = self.excluded.iter().map(|it| it.first);
-        let first = self.open.values().copied().chain(excluded).min();
+        let first = self
+            .open
+            .values()
+            .copied()
+            .chain(excluded)
+            .chain(self.plain_end)
+            .min();
         first.map_or(self.end, |first| first.max(self.start))
     }
 

@@ -1,7 +1,6 @@
 //! Appends a cut's records to the mirrors of a restore.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -36,20 +35,24 @@ async fn next_batches(archive: &Archive, log: &Log, end: Offset) -> Result<Bytes
         .map(|(_, bytes)| bytes.len());
     Some(bytes.slice(restored.sum::<usize>()..))
         .filter(|rest| !rest.is_empty())
-        .map(|rest| abort_excluded(log, end..extent.end, rest))
+        .map(|rest| replace_excluded(log, extent, rest))
         .ok_or_else(malformed)
 }
 
-/// Replaces the commit markers of the transactions that the cut excludes. The batches are within `offsets`.
-fn abort_excluded(log: &Log, offsets: Range<Offset>, batches: Bytes) -> Bytes {
-    let position = |offset| log.excluded.binary_search_by_key(&offset, |it| it.marker);
-    let [Ok(from) | Err(from), Ok(to) | Err(to)] = [offsets.start, offsets.end].map(position);
-    if from == to {
+/// Turns the commits that the cut excludes into aborts, and the other batches that it leaves out into holes.
+fn replace_excluded(log: &Log, extent: &Extent, batches: Bytes) -> Bytes {
+    if extent.end <= log.stable() {
         return batches;
     }
-    let replaced = headers(&batches).map(|(header, bytes)| match position(header.base_offset) {
-        Ok(_) => abort(header.producer_id, header.base_offset),
-        Err(_) => batches.slice_ref(bytes),
+    let replaced = headers(&batches).map(|(header, bytes)| {
+        let offset = header.base_offset;
+        if (log.excluded.binary_search_by_key(&offset, |it| it.marker)).is_ok() {
+            abort(header.producer_id, offset)
+        } else if !header.is_transactional() && log.plain_end.is_some_and(|end| end <= offset) {
+            hole(offset, header.last_offset(), -1).bytes().clone()
+        } else {
+            batches.slice_ref(bytes)
+        }
     });
     Vec::from_iter(replaced).concat().into()
 }

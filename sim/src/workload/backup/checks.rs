@@ -282,8 +282,8 @@ impl<'a> Checker<'a> {
             format!("the group is at {offset:?} instead of {stored:?}")
         });
         let offset = offset.unwrap_or(0);
-        let is_recent =
-            offset >= promise.group_offset || self.warns_of("keep their earlier offsets");
+        let is_recent = offset >= promise.group_offset
+            || self.warns_of(&format!("output of group {SOURCE}{GROUP},"));
         self.require(is_recent, "backup-cut", || {
             format!(
                 "the group is at {offset}, but was at {} before the run",
