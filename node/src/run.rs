@@ -270,8 +270,9 @@ async fn run_node(
         }
         // Before clients are let in, because a producer would create a missing topic with the defaults.
         let requests = Sender::new(&events, Event::Network);
+        let looks = Sender::new(&events, Event::Look);
         if settings.config.is_broker
-            && let Err(error) = initial_topics::create(&settings, &requests).await
+            && let Err(error) = initial_topics::create(&settings, &requests, &looks).await
         {
             return error;
         }
@@ -285,7 +286,7 @@ async fn run_node(
         if !settings.config.is_broker {
             _ = ready.send(peer_address.unwrap_or_default());
             // The brokers may wait for this node to be ready.
-            if let Err(error) = initial_topics::create(&settings, &requests).await {
+            if let Err(error) = initial_topics::create(&settings, &requests, &looks).await {
                 return error;
             }
             return std::future::pending().await;

@@ -111,6 +111,17 @@ def test_a_secured_node_has_its_topics_when_it_is_ready_and_never_changes_them(n
         node.stop()
 
 
+def test_acls_on_an_existing_topic_do_not_stop_a_restart(new):
+    node = new()
+    node.variables |= AUTHORIZER | {"KAFKA_SUPER_USERS": "", "KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND": "true", "KAFKA_CREATE_TOPICS": "t:1:1"}
+    node.start()
+    for resource in ["--topic", "t"], ["--cluster"]:
+        subprocess.run([node.binary, "acls", "add", "--principal", "app", "--operation", "all", *resource, "-b", node.address], check=True)
+    node.stop()
+    node.start().stop()
+    assert "KAFKA_CREATE_TOPICS: cannot" not in node.log.read_text()
+
+
 @pytest.mark.parametrize("role", ["broker,controller", "controller"])
 def test_a_replicated_topic_waits_for_its_brokers(new, role):
     first, *others = nodes = [new(number) for number in (1, 2, 3)]

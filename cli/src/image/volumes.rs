@@ -202,8 +202,9 @@ impl Volumes {
         data: &Path,
         content: impl Fn(&Path) -> Content,
     ) -> Option<String> {
+        let is_at_risk = self.named_volume_of(data).is_none();
         let is_for_data = |volume: &&Volume| {
-            volume.has_data_path() || content(&volume.target) != Content::OtherFiles
+            is_at_risk && volume.has_data_path() || content(&volume.target) != Content::OtherFiles
         };
         let unused = Vec::from_iter(self.unused(data).filter(is_for_data));
         Some(format!(
@@ -314,6 +315,7 @@ mod tests {
             // An engine's anonymous volume may look like a named one.
             (&[OWN, "/kafka/data"], Content::Nothing, true),
             (&[OWN, "/backups"], Content::Nothing, false),
+            (&[OWN, "/data"], Content::OtherFiles, false),
         ] {
             let refusal = container(targets).refusal(Path::new(OWN), |_| found);
             let cure = format!("KAFKA_LOG_DIRS={},", targets[targets.len() - 1]);

@@ -69,16 +69,22 @@ pub(super) fn of_file_form(variable: &str) -> Option<&str> {
         .then_some(name)
 }
 
-/// Returns true for a variable that only a file for Bitnami's image has.
-pub(super) fn is_bitnamis(variable: &str) -> bool {
-    variable.starts_with("KAFKA_CFG_")
-        || [
-            "ALLOW_PLAINTEXT_LISTENER",
-            "BITNAMI_DEBUG",
-            "KAFKA_ENABLE_KRAFT",
-            "KAFKA_KRAFT_CLUSTER_ID",
-        ]
-        .contains(&variable)
+/// Returns true if the variables with these names are written for Bitnami's image.
+pub(super) fn are_bitnamis(names: &[&str]) -> bool {
+    let has = |prefix| names.iter().any(|name| name.starts_with(prefix));
+    // That image ignores these, so its variables beside them are leftovers.
+    if has("KAFKA_SSL_KEYSTORE_") {
+        return has("KAFKA_CFG_LISTENERS");
+    }
+    [
+        "KAFKA_CFG_",
+        "ALLOW_PLAINTEXT_LISTENER",
+        "BITNAMI_DEBUG",
+        "KAFKA_ENABLE_KRAFT",
+        "KAFKA_KRAFT_CLUSTER_ID",
+    ]
+    .into_iter()
+    .any(has)
 }
 
 /// Returns the value that a variable gives its key.
@@ -178,6 +184,13 @@ mod tests {
         ] {
             assert_eq!(value(key, given), expected);
         }
+    }
+
+    #[test]
+    fn a_leftover_variable_does_not_select_bitnamis_defaults() {
+        let (stray, store) = ("KAFKA_KRAFT_CLUSTER_ID", "KAFKA_SSL_KEYSTORE_LOCATION");
+        assert!(are_bitnamis(&[stray]) && are_bitnamis(&["KAFKA_CFG_LISTENERS", store]));
+        assert!(!are_bitnamis(&[stray, "KAFKA_CFG_NODE_ID", store]));
     }
 
     #[test]

@@ -55,12 +55,22 @@ const SUBJECTS: [(Subject, &str, &str); 5] = [
 ];
 
 /// The first words of keys for ZooKeeper's client, the JVM, and programs that run beside a broker.
-const OTHER_PROGRAMS: &str =
-    "connect cruise jmx jolokia log4j prometheus rest schema ui zk zookeeper";
+const OTHER_PROGRAMS: &str = "connect consumer cruise gc jmx jolokia log4j producer prometheus rest schema strimzi ui zk zookeeper";
 
 /// The same after `confluent.`.
 const CONFLUENT_PLUGINS: &str =
     "balancer command consumer http license metrics monitoring reporters schema support telemetry";
+
+const HARMLESS: [&str; 5] = [
+    // Only Bitnami's client files use it.
+    "client.listener.name",
+    // Offsets are stored in the cluster, and every commit waits for the ISR.
+    "offsets.commit.required.acks",
+    "offsets.storage",
+    // An application's variables, from an `env_file` that it shares with the broker.
+    "topic",
+    "topic.name",
+];
 
 /// Kafka's default of `log.segment.delete.delay.ms`, which only lets reads finish. A longer delay is meant to keep the files.
 const DELETE_DELAY_MS: i64 = 60_000;
@@ -74,7 +84,7 @@ pub(super) fn check(pairs: &Pairs, node: &Settings) -> Result<(), SettingsError>
         let why = match (keys::find(&table, broker_key.unwrap_or(name)), broker_key) {
             _ if value.is_empty() => None,
             (Some(key), Some(_)) if key.class == Class::Understood => {
-                (!is_in_force(key.name, value, node)).then(|| {
+                (subject(key.name).is_some() && !is_in_force(key.name, value, node)).then(|| {
                     format!(
                         "it is a topic config: remove it, or write the broker's key, {}",
                         key.name
@@ -186,8 +196,7 @@ fn subject(name: &str) -> Option<(Subject, &'static str)> {
         }
         None => begins_with(name, OTHER_PROGRAMS),
     };
-    // Bitnami's client files use the first. Every commit of an offset waits for the ISR.
-    if is_for_another || ["client.listener.name", "offsets.commit.required.acks"].contains(&name) {
+    if is_for_another || HARMLESS.contains(&name) {
         return None;
     }
     let found = SUBJECTS.iter().find(|(_, words, _)| has_any(name, words));
@@ -215,6 +224,7 @@ fn is_met(subject: Subject, name: &str, value: &str, node: &Settings) -> bool {
         Subject::Durability if name == "initial.controllers" => {
             !value.contains(',') || !node.is_standalone()
         }
+        Subject::Durability if name == "acks" => ["0", "1"].contains(&value),
         Subject::Durability if has("factor isr replicas") => {
             let is_default_factor = !node.is_standalone() && !has("isr min");
             let copies = if is_default_factor {
@@ -308,6 +318,8 @@ mod tests {
         for lines in [
             "cleanup.policy=delete retention.ms=3600000 log.retention.hours=1",
             "max.message.bytes=5 message.max.bytes=5 segment.index.bytes=5",
+            "max.message.bytes=10000000 segment.bytes=1048576 offsets.storage=kafka",
+            "topic=orders topic.name=orders acks=1 producer.acks=all gc.log.dir=/logs strimzi.metrics.reporter.listener.enable=true",
             "replication.factor=1 partitions=1 allow.auto.create.topics=true create.topics=",
             "log.flush.interval.messages=1 flush.ms=1 log.segment.delete.delay.ms=60000",
             "metadata.log.dir=/data offsets.commit.required.acks=-1 initial.controllers=1@a:1:x",

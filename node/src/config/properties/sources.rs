@@ -72,7 +72,8 @@ impl Properties {
     ) -> Result<(), SettingsError> {
         let mut names = BTreeMap::new();
         let variables = with_file_forms(variables)?;
-        self.is_bitnamis = variables.keys().any(|name| environment::is_bitnamis(name));
+        self.is_bitnamis =
+            environment::are_bitnamis(&Vec::from_iter(variables.keys().map(String::as_str)));
         for (name, value) in variables.clone() {
             if name == JAVA_OPTIONS {
                 self.java_options = value.to_str().map(str::to_owned);
