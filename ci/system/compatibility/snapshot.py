@@ -9,6 +9,8 @@ from typing import Any
 
 FILE = pathlib.Path(__file__).with_name("released.txt")
 JSON_TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number", float: "number"}
+# Aliases of the release that are commands of their own now. The file has their arguments only under the main name.
+FORMER_ALIASES = {"highwater groups reset-offsets": "highwater groups reset"}
 
 
 def read() -> tuple[str, set[str]]:
@@ -35,6 +37,7 @@ def json_facts(subject: str, value: Any, path: str = "") -> Iterator[str]:
 
 def breaks(released: set[str], current: set[str]) -> list[str]:
     """Returns the differences that can break a program written against the release."""
+    released = released | {fact.replace(f" {name}:", f" {alias}:", 1) for alias, name in FORMER_ALIASES.items() for fact in released}
     keys = {f"{fact.rpartition(' ')[0]} exists" for fact in current if fact.startswith("json ")}
     # For required arguments the rule is reversed: a released command may drop them, and must not add any.
     gone = [f"gone: {fact}" for fact in released - current - keys if not fact.startswith("required ")]
