@@ -34,7 +34,7 @@ def compat(given: argparse.Namespace) -> dict[str, int]:
     if given.part == "record":
         snapshot.write(Cli(binary, binary.parent).json("version")[0]["version"], given.commit, current)
     commit, released = snapshot.read()
-    if breaks := snapshot.breaks(released, current):
+    if breaks := snapshot.breaks(snapshot.with_former_aliases(released), current):
         raise Failed("\n  ".join([f"these changes break programs written against {commit}:", *breaks]))
     return collections.Counter(fact.split()[0] for fact in sorted(released))
 

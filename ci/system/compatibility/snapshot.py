@@ -35,9 +35,12 @@ def json_facts(subject: str, value: Any, path: str = "") -> Iterator[str]:
             yield from json_facts(subject, item, f"{path}[]")
 
 
+def with_former_aliases(facts: set[str]) -> set[str]:
+    return facts | {fact.replace(f" {name}:", f" {alias}:", 1) for alias, name in FORMER_ALIASES.items() for fact in facts}
+
+
 def breaks(released: set[str], current: set[str]) -> list[str]:
     """Returns the differences that can break a program written against the release."""
-    released = released | {fact.replace(f" {name}:", f" {alias}:", 1) for alias, name in FORMER_ALIASES.items() for fact in released}
     keys = {f"{fact.rpartition(' ')[0]} exists" for fact in current if fact.startswith("json ")}
     # For required arguments the rule is reversed: a released command may drop them, and must not add any.
     gone = [f"gone: {fact}" for fact in released - current - keys if not fact.startswith("required ")]
