@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::{Advertised, Boot, BrokerId, Config, Node};
 use highwater_raft::{Identity, RaftConfig};
 use tokio::sync::{Mutex, mpsc, oneshot};
@@ -17,7 +18,7 @@ use crate::config::settings::{Settings, SettingsError, everywhere, split};
 use crate::embedded::Embedded;
 use crate::io::store::Store;
 use crate::io::{clock, entropy, net, process, task};
-use crate::monitoring::{self, Others, View};
+use crate::monitoring::{self, Look, Others, View};
 use crate::network::connection_limits::ConnectionLimits;
 use crate::network::listeners::Listeners;
 use crate::network::{initial_topics, security};
@@ -270,9 +271,9 @@ async fn run_node(
         }
         // Before clients are let in, because a producer would create a missing topic with the defaults.
         let requests = Sender::new(&events, Event::Network);
-        let looks = Sender::new(&events, Event::Look);
+        let missing = missing_topics(&settings, &Sender::new(&events, Event::Look)).await;
         if settings.config.is_broker
-            && let Err(error) = initial_topics::create(&settings, &requests, &looks).await
+            && let Err(error) = initial_topics::create(&settings, &requests, missing.clone()).await
         {
             return error;
         }
@@ -286,7 +287,7 @@ async fn run_node(
         if !settings.config.is_broker {
             _ = ready.send(peer_address.unwrap_or_default());
             // The brokers may wait for this node to be ready.
-            if let Err(error) = initial_topics::create(&settings, &requests, &looks).await {
+            if let Err(error) = initial_topics::create(&settings, &requests, missing).await {
                 return error;
             }
             return std::future::pending().await;
@@ -447,6 +448,20 @@ fn announce(
             "the file descriptor limit is low, which limits client connections and open segments; see docs/troubleshooting.md#too-many-open-files"
         );
     }
+}
+
+/// Returns the topics of `KAFKA_CREATE_TOPICS` that the node's metadata lacks. ACLs may forbid even the request for one that exists.
+async fn missing_topics(settings: &Settings, shard: &Sender<Look>) -> Vec<CreatableTopic> {
+    let (mut topics, (done, result)) = (settings.initial_topics.clone(), oneshot::channel());
+    if topics.is_empty() {
+        return topics;
+    }
+    _ = shard.send(Look(Box::new(move |node, _| {
+        topics.retain(|topic| !node.image().topics.contains_key(&topic.name));
+        _ = done.send(topics);
+    })));
+    // The shard reports why it has stopped.
+    result.await.unwrap_or_default()
 }
 
 /// Waits until clients may be let in, and says now and then what is missing.

@@ -8,13 +8,11 @@ use highwater_core::wire::Request as _;
 use highwater_core::wire::generated::CreateTopicsRequest;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::{ConnId, ErrorCode, ReqId};
-use tokio::sync::oneshot;
 
 use super::response::{Answer, Asked};
 use super::{Event, Holds};
 use crate::config::settings::Settings;
 use crate::io::clock;
-use crate::monitoring::Look;
 use crate::runtime::Sender;
 
 /// The listeners count their connections from 1.
@@ -27,20 +25,6 @@ const BACKOFF: Duration = Duration::from_millis(250);
 /// How long a topic may wait for the brokers that its replicas need.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Returns the topics that the node's metadata lacks. ACLs may forbid even the request for one that exists.
-async fn missing(settings: &Settings, shard: &Sender<Look>) -> Vec<CreatableTopic> {
-    let (mut topics, (done, result)) = (settings.initial_topics.clone(), oneshot::channel());
-    if topics.is_empty() {
-        return topics;
-    }
-    _ = shard.send(Look(Box::new(move |node, _| {
-        topics.retain(|topic| !node.image().topics.contains_key(&topic.name));
-        _ = done.send(topics);
-    })));
-    // The node's shard reports why it has stopped.
-    result.await.unwrap_or_default()
-}
-
 /// Returns once all topics exist. It changes no existing topic.
 ///
 /// # Errors
@@ -48,9 +32,8 @@ async fn missing(settings: &Settings, shard: &Sender<Look>) -> Vec<CreatableTopi
 pub(crate) async fn create(
     settings: &Settings,
     events: &Sender<Event>,
-    shard: &Sender<Look>,
+    mut topics: Vec<CreatableTopic>,
 ) -> io::Result<()> {
-    let mut topics = missing(settings, shard).await;
     if topics.is_empty() {
         return Ok(());
     }
