@@ -16,6 +16,7 @@ import os
 import pathlib
 import re
 import resource
+import signal
 import subprocess
 from typing import NamedTuple
 
@@ -39,7 +40,8 @@ def search(binary: pathlib.Path, mutant: str) -> Catch | None:
     command = [str(binary), "--fresh", "--minutes", "30", "--jobs", "1", "--mutant", mutant]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           errors="replace", env=os.environ | {"RUST_BACKTRACE": "0"}) as process:
-        resource.prlimit(process.pid, resource.RLIMIT_CPU, (CPU_SECONDS, CPU_SECONDS))
+        resource.prlimit(process.pid, resource.RLIMIT_CORE, (0, 0))
+        resource.prlimit(process.pid, resource.RLIMIT_CPU, (CPU_SECONDS, CPU_SECONDS + 5))
         output = process.stdout.read() if process.stdout else ""
         # Only this call reports the CPU time of one child among several.
         _, status, usage = os.wait4(process.pid, 0)
@@ -47,7 +49,7 @@ def search(binary: pathlib.Path, mutant: str) -> Catch | None:
     cpu_seconds = usage.ru_utime + usage.ru_stime
     caught, replay = CAUGHT.search(output), REPLAY.search(output)
     if not (caught and replay):
-        if cpu_seconds < CPU_SECONDS - 1:
+        if process.returncode != -signal.SIGXCPU:
             raise Failed(f"the search for {mutant} ended early, with exit code {process.returncode}:\n{output[-2000:]}")
         return None
     if subprocess.run([binary, *replay[1].split()], stdin=subprocess.DEVNULL, capture_output=True).returncode:
