@@ -278,7 +278,6 @@ impl<'a> Rewrite<'a> {
         }
         header.count = count;
         let sets_horizon = deletes && horizon.is_none();
-        mutant!(HorizonAnew => sets_horizon = deletes);
         if sets_horizon {
             header.attributes |= DELETE_HORIZON;
             header.base_timestamp = self

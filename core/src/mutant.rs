@@ -11,7 +11,7 @@
 //! etcd #13766) has no place here: both are one value, in one snapshot.
 //!
 //! Others are bugs of what is not here. No read of the metadata is promised to be the latest (F14, etcd #7331): a decision on an old
-//! image is ignored, and the nearest to a lease that is trusted too long are `VouchInDoubt` and `DeposedAnswers`. Sticky assignors (G06)
+//! image is ignored, and the nearest to a lease that is trusted too long is `DeposedAnswers`. Sticky assignors (G06)
 //! and commits of prefetched records (G11) belong to clients.
 //!
 //! Of our own faults, those have none that lay in how settings are read, in the words of a message, or in the client of the command line. No
@@ -78,9 +78,6 @@ mutants! {
     F07EntryBeforeStore = 18,
     /// A voter whose disk was replaced votes at once, though it may have helped to commit what the candidate lacks.
     VoteWithoutJournal = 109,
-    /// F05 (KAFKA-10527), F23 (openraft #1511): a restarted leader reclaims its leadership. openraft does that by an election
-    /// without a pre-vote, and never resumes the old term.
-    F05RestoreLeader = 19,
     /// F20 (KAFKA-15489): a leader that cannot hear a quorum leads on. Its frames get through, and so nobody else is elected.
     F20DeafLeadsOn = 400,
     /// F24 (openraft #1960): the answer to a store that overtakes another counts at once, though a crash may still lose both.
@@ -160,8 +157,6 @@ mutants! {
     R03AgreeOnUnknownEpoch = 106,
     /// R04 (KIP-320): whoever fetches under an older epoch, or a later one, is answered all the same.
     R04UnfencedFetch = 61,
-    /// R08 (KAFKA-7415): a leader notes its epoch with its first record only.
-    R08NoEpochOfSilentLeader = 63,
     /// R15 (KAFKA-10706): whoever begins to follow keeps the epoch in which it led and wrote nothing.
     R15KeepEmptyEpoch = 65,
     /// R21 (Redpanda #3003): who leads no more acknowledges what waits to be committed.
@@ -260,20 +255,8 @@ mutants! {
     SnapshotForgetsProducerIds = 99,
     /// A broker that is heard of again leads nothing that is left without a leader.
     UnfencedNeverLeads = 100,
-    /// I13 (KAFKA-1096): what a deposed controller proposed is applied.
-    AnyTerm = 101,
-    /// A broker that stops in an orderly way hands nothing over, and goes.
-    NoHandOver = 102,
     /// A partition that a leader refused once is not fetched again.
     RefusedFetchRests = 103,
-    /// A new controller lets a killed broker in before it knows who else lives.
-    UnheardCount = 104,
-    /// A consumer that waits for records is not told when there are some.
-    FetchSleepsOn = 110,
-    /// A follower that waits for records is not told when there are some.
-    FollowerSleepsOn = 111,
-    /// A follower does not say when its sync has ended, but with its next fetch.
-    SyncUntold = 112,
     /// A follower fetches however much it has not fsynced.
     FetchOutrunsDisk = 2200,
     /// A leader never holds its high watermark back, so a slower follower joins the ISR only while writes pause.
@@ -282,8 +265,6 @@ mutants! {
     HoldWithoutTrial = 2202,
     /// A share group with `latest` starts where the log ends at its first fetch.
     LatestAtFirstFetch = 2203,
-    /// Heartbeats of members do not prolong their sessions.
-    HeartbeatIsNoSign = 114,
     /// A member is told what is its own in a generation that is not its own.
     SyncOfAnyGeneration = 115,
     /// A snapshot of the metadata loses the settings of topics.
@@ -312,18 +293,10 @@ mutants! {
     LatestRevision = 205,
     /// There was no room for all keys of a log, and the deletion of one goes that was not looked at, before what it deletes.
     ForgetUnlearned = 206,
-    /// A fetch session goes on with partitions that the client has forgotten.
-    SessionForgetsNothing = 207,
     /// G01 (KAFKA-4682): offsets expire of a group that reads on.
     ExpireInUse = 208,
-    /// G03 (KAFKA-2163): offsets expire while their coordinator reads its log: a later commit, which it has yet to read, goes with them.
-    G03ExpireWhileLoading = 218,
-    /// L04 (KAFKA-10471): what an orderly stop has noted stays, and a later start relies on it after a crash.
-    L04StopStaysNoted = 209,
     /// L13 (KAFKA-6264): compaction puts segments together that span more offsets than a batch can count.
     L13SegmentSpansTooMuch = 210,
-    /// C04 (KAFKA-3330): a log that was cut counts as compacted as far as before.
-    C04CompactedBeyondCut = 211,
     /// P03 (KAFKA-6003): a follower judges sequence numbers, as a leader does, and refuses what its leader has taken.
     P03FollowerJudges = 212,
     /// P05 (KIP-360): when records are deleted, it is forgotten what their producers wrote last.
@@ -399,30 +372,16 @@ mutants! {
     TrimUntold = 134,
     /// The controller goes on hearing that a log cannot be used that is in use again.
     OfflineStays = 135,
-    /// The record with the greatest timestamp is looked for in the last segment alone.
-    GreatestTimeOfLast = 136,
-    /// G: a rebalance waits as long as its most impatient member may take.
-    ImpatientRebalance = 137,
     /// G: offsets are committed while it is open what is whose.
     CommitWhileCompleting = 138,
     /// G: the leader of a group joins again, for there are more partitions, and nobody is called.
     LeaderCannotCall = 139,
-    /// A leader to which a connection breaks is in doubt once, and never again.
-    BrokenOnce = 140,
-    /// A partition that moves on takes with it all others that a request waits for.
-    GiveUpAll = 141,
     /// A voter installs a snapshot, and keeps a log that parts from it.
     SnapshotKeepsLog = 142,
     /// L09 once more: recovery syncs what an earlier sync may have failed on, and does not write it again.
     TailNotRewritten = 144,
-    /// What a new metadata journal says already is appended to it as well.
-    JournalRepeats = 145,
     /// Each partition of a fetch may bring as much as all of them together (KIP-74).
     MaxBytesForEach = 146,
-    /// Who waits for an answer is idle, and loses its connection.
-    IdleThoughWaiting = 147,
-    /// Rests between attempts to reach a broker stay long, though it was reached meanwhile.
-    RestsStayLong = 148,
     /// The folder of a log that was here is gone, and an empty log takes its place: this node leads with nothing.
     LostFolderIsNew = 149,
     /// A batch may have any leader epoch, whatever came before: one that has rotten is believed.
@@ -431,8 +390,6 @@ mutants! {
     DamagedAtOnceAgain = 151,
     /// After an unclean election those who were in sync before still count: one of them, whose log is another, may lead again.
     UncleanJoinsInSync = 152,
-    /// The time of a deletion begins anew whenever its batch is rewritten: it stays for as long as others go from there.
-    HorizonAnew = 153,
     /// Of a topic that is compacted and nothing else old records are deleted.
     CompactedExpires = 154,
     /// A checkpoint does not tell that producers were forgotten: who was idle for long is refused after a restart.
@@ -445,12 +402,8 @@ mutants! {
     SameFirst = 158,
     /// A coordinator that has read its log does not know when a group was left: its old offsets expire at once.
     EmptiedForgotten = 159,
-    /// The session of a member ends while it waits for what its leader assigns.
-    SessionRunsInSync = 160,
     /// A static member that is away goes on as the leader of its group, and nobody assigns anything.
     AbsentLeads = 161,
-    /// How long a transaction may take is what the first producer with its id has said.
-    TimeoutOfFormer = 162,
     /// A piece of a transaction index begins where its first transaction does: one that began before it and ended later is not told.
     PieceBeginsWithFirst = 163,
     /// An offset that was deleted comes back with a transaction that had committed it before.
@@ -459,28 +412,14 @@ mutants! {
     MarkerOfGone = 165,
     /// A follower that ends exactly where its leader begins is told that their logs part.
     PartAtOldest = 166,
-    /// All topics begin with the same broker, which leads most of them.
-    SameBrokerFirst = 167,
     /// Files stay that were to go with a checkpoint which another has overtaken.
     OvertakenFilesStay = 168,
-    /// Files of deleted segments stay open, and take their room on the disk.
-    GoneStaysOpen = 169,
-    /// What is written does not count: the disk is asked once how much room there is, and filled to the last byte.
-    RoomNotTaken = 170,
-    /// What a crash has left of a compaction that was not finished stays on the disk.
-    UnfinishedStays = 171,
-    /// A follower must have all that its leader has whenever it is looked: under load it is let go.
-    LagByPresentEnd = 172,
-    /// Who has records deleted that are gone already is told that the log begins before it does.
-    DeletedBelowStart = 173,
     /// An administrator has anybody lead who is there, and a disk that was replaced leads, though another has most of the records.
     UncleanElectsEmpty = 174,
     /// Producer ids are given out again that logs know, for the metadata was brought back from an old copy.
     KnownIdsAgain = 175,
     /// Who has records that a leader lacked takes in nothing any more, whoever leads later.
     DivergedForGood = 176,
-    /// The first member of a group waits for who was given an id and never came back.
-    FirstWaitsForGuests = 177,
     /// A follower asks for its logs in the same order each time: where answers are full, the last ones starve.
     SameLogsFirst = 178,
     /// P01 (Redpanda #3039): a batch that is sent again is appended again.
@@ -501,10 +440,6 @@ mutants! {
     I12AnyRunOfBroker = 343,
     /// A coordinator answers although the end of its log is still on its way to the disk, and was not read.
     LoadWhatIsWritten = 344,
-    /// What happened before a start is told as news.
-    HistoryIsNews = 362,
-    /// A checkpoint is taken for each segment, however many others it tells of.
-    CheckpointForEachSegment = 363,
     /// A new leader takes for out of range what it does not know yet to be committed: whoever reads there is sent elsewhere.
     UnknownOutOfRange = 360,
     /// Another leads in the same epoch: nobody can tell the two apart.
@@ -515,64 +450,30 @@ mutants! {
     SpokeOnceForAll = 365,
     /// A follower believes what its leader said of an earlier epoch.
     EarlierEpochBelieved = 366,
-    /// A follower whose fetch has crossed with an answer does not ask at once for what that told of.
-    CrossedAnswerRests = 367,
     /// Recovery reads no further than the segment in which the checkpoint ends, though that may be an old one: what was stored since is cut.
     RecoveryEndsWithSegment = 345,
     /// A frame has as long for its way whatever its size, and one that takes longer is sent for ever.
     LargeFrameTimesOut = 410,
-    /// One request may make a command of any size.
-    CommandOfAnySize = 411,
-    /// A heartbeat that changes nothing waits until what is in flight is committed, and its broker is taken for dead.
-    HeartbeatWaits = 412,
     /// A broker that is unregistered stays in sync where it was the last, and an empty disk with its number leads.
     UnregisteredStaysInSync = 413,
     /// A broker that was unregistered while it was cut off says for ever that it is alive.
     RegisteredForEver = 414,
-    /// A controller that stops asks once to have handed over what its broker leads.
-    HandOverOnce = 415,
-    /// An answer that was slept over ends what would have judged the session.
-    LateAnswerEndsSession = 416,
     /// Whoever reads a log piece by piece waits for one that was deleted meanwhile, or takes it for the end.
     ReadWhatWasDeleted = 417,
-    /// Static members that nobody is to wait for are waited for no time at all, again and again.
-    WaitForNoTime = 418,
     /// A follower with nothing left keeps its place after an unclean election, and lacks what its leader has before it.
     EmptiedKeepsItsPlace = 419,
     /// What was deleted of a log that was set aside is deleted of the next.
     DoomOutlivesLog = 420,
     /// A replica that was begun anew counts as in sync for what it had before.
     AnewCountsAsBefore = 421,
-    /// An unclean election picks a replica whose log has failed.
-    FailedLogIsElected = 422,
     /// A log that is damaged below its start is taken for one that ends before it begins.
     StartVouchesForNothing = 423,
-    /// Each segment that compaction rewrites has a checkpoint of all segments written.
-    CheckpointForEachRewritten = 424,
     /// A coordinator vouches for a partition that it does not know, and tells nobody there how the transaction ends.
     VouchForUnknown = 425,
-    /// Who commits offsets in a transaction is told what only those who write records know.
-    OffsetsToldAsRecords = 426,
-    /// Who wants no answer is sent one, and takes it for that to its next request.
-    UnwantedAnswer = 427,
-    /// A producer counts as known though it has written nothing, but ended a transaction.
-    KnownByMarker = 428,
     /// A leader whose log was opened again forgets who may be in sync by what it has asked for.
     ReopenedForgetsInSync = 429,
     /// It answers as a leader again, though this broker's session is over.
     ReopenedForgetsSession = 430,
-    /// A log is searched to its end though who asked has gone.
-    SearchForNobody = 431,
-    /// A controller that may have been deposed vouches for the brokers that it hears.
-    VouchInDoubt = 432,
-    /// A voter that was away is sent all that it lacks in one frame.
-    FrameOfAnySize = 433,
-    /// What a voter is asked while its disk hangs piles up.
-    QuestionsPileUp = 434,
-    /// A config may have a character that makes the end of a torn journal look damaged.
-    AnyCharacter = 435,
-    /// The session of a member that waits for the others runs once it says anything else.
-    SessionRunsOnceHeard = 436,
     /// A broker whose log has failed, and whom nobody can follow as leader, tells clients that all is well with the partition.
     FailedLooksLed = 500,
     /// R17 (KAFKA-5634): retention deletes what is not committed, and the log begins above its high watermark.
@@ -584,68 +485,26 @@ mutants! {
     F28BridgeKeepsLeader = 503,
     /// A high watermark begins where the log does after a restart: consumers are told that there is nothing.
     RestartForgetsHw = 504,
-    /// A coordinator writes batches of any size, whatever its topic allows.
-    GroupRecordOfAnySize = 505,
     /// Redpanda #2320, #4465: a log that finds no room or no descriptor for a moment is out of use until a restart.
     LackFailsLog = 506,
-    /// A broker that stopped in an orderly way leaves its in-sync sets when it comes back, as if it had been killed.
-    StoppedCountsAsKilled = 507,
-    /// A follower whose log has failed does not say so, and its leader waits until it is late.
-    FailedFollowerUntold = 508,
     /// Nobody notices a sync that does not end.
     SyncHasNoDeadline = 509,
-    /// KAFKA-14358: a client may create a topic with the name of the metadata log, and delete it.
-    MetadataLogIsTopic = 510,
     /// A client that stops within a request keeps its room, though others wait for it.
     StalledKeepsRoom = 511,
-    /// The offsets topic gets as many replicas as there are brokers when the first asks, and has no more for ever.
-    OffsetsOnWhoIsThere = 512,
-    /// KAFKA-4893: the folder of a topic with a long name cannot be renamed, and so it is never removed.
-    LongNameNotShortened = 513,
     /// A batch's greatest timestamp is believed, which old Sarama leaves out: lookups by time pass over its records.
     MaxTimestampBelieved = 514,
-    /// The timeout of a produce runs while this broker stores it: with one of 0 all is refused, and stored all the same.
-    TimeoutForOwnDisk = 515,
-    /// Burrow #326: the offsets topic is made as any other if somebody asks for its metadata first.
-    OffsetsTopicAsAny = 516,
     /// A batch is stored that does not hold the records that it claims: consumers stop there.
     CountBelieved = 517,
-    /// There may be a topic `a.b` beside `a_b`, which metrics cannot tell apart.
-    NamesCollide = 518,
-    /// What there is to fetch is counted from an entry of the index: who waits for many bytes is given few at once.
-    MinBytesByIndex = 519,
     /// A join that another of the same member overtakes is never answered, nor is anything behind it on its connection.
     OvertakenJoinUnanswered = 520,
     /// Who wants no answer and is refused keeps its connection, and goes on sending to a broker that does not lead.
     RefusedStaysConnected = 521,
     /// A log that is to be cut waits for whoever reads it, however slowly.
     ReadersKeepTheLog = 437,
-    /// A request is handled however many elements it has.
-    RequestOfAnySize = 438,
-    /// Answers take as many descriptors as there are files to be read.
-    FilesForAll = 439,
-    /// A leader whose log has failed for good stays, though an administrator wants any other.
-    BrokenLeaderStays = 440,
-    /// A static member comes back and prefers another protocol, and nobody hears it.
-    PreferenceUnheard = 441,
-    /// A member's id begins with all of its client's name, and may be longer than any text in a record.
-    MemberIdOfAnyLength = 442,
-    /// A topic cannot be made with a replica on a broker that is away for a while.
-    OnlyAliveHold = 443,
     /// A broker that may have been deposed names itself as the coordinator, to clients that would ask nobody else.
     DeposedCoordinates = 444,
-    /// A broker that leads nothing stops without a word, and leaders wait for it.
-    FollowerStopsUntold = 445,
-    /// The segment that is written to stays though all in it is deleted.
-    EmptiedSegmentStays = 446,
-    /// The index of a segment has an entry for each few KB, however large it gets.
-    IndexGrows = 447,
     /// A log whose device fails while somebody reads it stays in use, and whoever asks for it gets nothing else, either.
     UnreadableStays = 448,
-    /// A client is given as many bytes of records as it asks for, and they may be more than an answer can have.
-    AnswerOfAnySize = 449,
-    /// What is to be deleted, and was left to the operating system, waits until that is synced by itself.
-    TrimWaitsForSync = 450,
     /// A group commits though too few replicas are in sync, and nobody is told of any group until there are more.
     CommitWithTooFew = 451,
     /// A follower takes a leader that has deleted all that they had in common for one that has lost it, and goes out of use.
@@ -672,40 +531,22 @@ mutants! {
     PausedControllerAnswers = 462,
     /// A log is cut within a batch, which goes whole; a note that a part of it is committed stays, and the next start calls the log damaged.
     MarkOutlivesItsBatch = 463,
-    /// What a request names again is answered again: a few bytes ask for an answer of any size.
-    NamedTwiceToldTwice = 464,
-    /// A client may set attributes of a batch that are the broker's, or mean nothing yet.
-    AnyAttributes = 465,
     /// A follower is believed who says that it has more than its leader.
     FollowerBeyondEnd = 466,
     /// Records are acknowledged that were synced to a file which somebody has deleted.
     SyncOfWhatIsGone = 467,
-    /// Connections on which nothing happens are never closed.
-    IdleForEver = 468,
     /// A leader that was restarted, and may have lost its tail, leads on in its epoch.
     RestartKeepsEpoch = 469,
     /// A voter whose disk was replaced tells the next newcomer the end of a log that is still being filled.
     UnfilledVouches = 470,
     /// The deletion of a key is forgotten, though a batch before it could not be read, and stays with all its keys.
     DeletedBehindUnread = 471,
-    /// A request counts as moving whenever it asks for room: a byte now and then keeps all that it has.
-    DropsAreMoves = 472,
-    /// A large answer is made, and has its room, while it waits behind another of its kind.
-    RoomBehindAnother = 473,
     /// A voter that is alone founds a new cluster beside its logs, for no frame of its journal is whole.
     UnreadableFoundsAnew = 474,
-    /// Consumers are sent the empty batches that stand for what compaction has removed.
-    HolesForConsumers = 475,
     /// A controller with another disk waits until its former self is fenced, which only it could do.
     ControllerRefusesItself = 476,
-    /// A request is carried out while one of another kind before it is not.
-    RequestOvertakes = 477,
-    /// Who has said all that it wants to is not told what became of it.
-    OwedAnswersDropped = 478,
     /// An answer is given up while it arrives, and asked for again.
     SlowAnswerGivenUp = 479,
-    /// A deleted topic's folder stays if there was no descriptor to remove it with.
-    RemovedOnce = 480,
     /// The simulator's consumers commit before processing where they should commit after, and the other way round.
     CommitOrderSwapped = 524,
     /// A leader accepts a follower whose diverged tail ends exactly at the leader's log start.
@@ -726,8 +567,6 @@ mutants! {
     ReassignmentIgnoresMinIsr = 530,
     /// Removing a replica does not raise the leader epoch, so the leader believes its old fetches when it is added again.
     RemovalKeepsEpoch = 531,
-    /// A replica that has moved away is not deleted.
-    MovedReplicaStays = 532,
     /// A broker that gets a partition back continues with the log that it had before.
     AddedReplicaKeepsOldLog = 533,
     /// The leader admits a voter that lost its journal without first removing it from the voters.
@@ -826,8 +665,6 @@ mutants! {
     LateOpenUsed = 1101,
     /// A log's directory is removed and reused while one of its segments is still being created.
     RemovalOvertakesCreate = 1102,
-    /// The journal grows although the disk is almost full.
-    JournalTakesLastSpace = 1103,
     /// A share group expects consecutive batches from the object store, which has gaps where compaction has removed some.
     ShareStopsAtRemoteGap = 2000,
     /// A share group applies `share.auto.offset.reset` to a partition that was added to its topic.

@@ -391,7 +391,6 @@ impl Recovery {
                 let mut segments = Segments::from_parts(segments).ending_with(self.last_batch);
                 segments.set_inferred_start(self.inferred_start);
                 let compacted = self.compacted.min(self.current.end);
-                mutant!(C04CompactedBeyondCut => compacted = self.compacted);
                 Step::Done(Recovered {
                     // It may have begun within a batch that was cut.
                     start: self.start.min(self.current.end),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, Time, mutant};
+use highwater_core::{BrokerId, Time};
 use openraft::{Config, SnapshotPolicy};
 
 /// What a node reports about itself when it joins.
@@ -120,8 +120,6 @@ impl RaftConfig {
             let millis = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
             millis.saturating_mul(rest)
         };
-        let restores_leader = false;
-        mutant!(F05RestoreLeader => restores_leader = true);
         let config = Config {
             cluster_name: "metadata".into(),
             heartbeat_interval: millis(self.heartbeat),
@@ -138,7 +136,7 @@ impl RaftConfig {
             // The peer enables elections while it may stand.
             enable_elect: false,
             // A restarted leader would start an election at once, without a pre-vote, and even if it may not stand.
-            enable_leader_restore: Some(restores_leader),
+            enable_leader_restore: Some(false),
             // A voter whose disk was replaced has acknowledged what it no longer holds: it is sent everything again.
             // What it may have promised before binds it all the same: see `promise.rs`.
             allow_log_reversion: Some(true),

@@ -459,9 +459,7 @@ impl Running {
         let Some(told) = &mut self.stands_still else {
             return false;
         };
-        let waits = self.journal.votes() || told.is_repeated(request, self.journal.last());
-        mutant!(QuestionsPileUp => waits = false);
-        waits
+        self.journal.votes() || told.is_repeated(request, self.journal.last())
     }
 
     /// Asks another voter to lead.

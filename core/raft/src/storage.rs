@@ -293,7 +293,6 @@ impl RaftLogReader<Types> for Journal {
             self.0.borrow_mut().missed.insert(start);
             return Ok(Vec::new());
         }
-        mutant!(FrameOfAnySize => return Ok(entries));
         let (mut bytes, most) = (0, self.0.borrow().frame_bytes);
         let fit = entries.iter().take_while(|entry| {
             let fits = bytes < most;

@@ -2,6 +2,7 @@
 
 use crate::controller::{Controller, Ruling};
 use crate::error::ErrorCode;
+use crate::handlers;
 use crate::handlers::MutationQuota;
 use crate::ids::{BrokerId, CallId};
 use crate::protocol::{Asked, Body, Control, Origin, Request, Response};
@@ -9,7 +10,6 @@ use crate::quorum::QuorumRole;
 use crate::security::Meters;
 use crate::time::TimerId;
 use crate::turn::{Call, Then, Turn, Until};
-use crate::{handlers, mutant};
 
 /// The longest that the reply to a broker waits for its command to be committed.
 const COMMIT_WAIT_MS: i32 = 10_000;
@@ -50,7 +50,6 @@ pub(super) fn control(
     }
     if only_lives {
         let may_be_deposed = turn.timers.is_armed(&TimerId::Doubt);
-        mutant!(VouchInDoubt => may_be_deposed = false);
         if may_be_deposed {
             // This controller may have been deposed: a broker that it hears may have been, too.
             response.refuse(ErrorCode::NotController);

@@ -24,7 +24,7 @@ use crate::security::Meters;
 use crate::share::Shares;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Next, Stage, Turn, Until};
-use crate::{handlers, membership, mutant, older_releases};
+use crate::{handlers, membership, older_releases};
 
 /// The parts of a broker. Each has a state of its own.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -525,7 +525,6 @@ impl Broker {
         let before = core::mem::replace(turn.stage, Stage::Stopping);
         if membership::hand_over(turn, &mut self.replicas, before == Stage::Registered) {
             // The heartbeat says that this broker wants to stop, and so do those that follow.
-            mutant!(HandOverOnce => return self.session.send_heartbeat(turn, &self.replicas));
             self.announce(turn);
         }
     }

@@ -59,7 +59,6 @@ impl Controller {
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,
             _ => Ended::Killed,
         };
-        mutant!(StoppedCountsAsKilled => ended = if ended == Ended::Stopped { Ended::Killed } else { ended });
         let mut record = registered(request);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
@@ -85,7 +84,6 @@ impl Controller {
             && all
                 .iter()
                 .any(|id| self.awaits_others(image, *id, turn.me()));
-        mutant!(UnheardCount => awaits_others = false);
         if awaits_others {
             // Who is alive is not known yet, and it matters: it asks again soon. It is not silent meanwhile: were it fenced before
             // those that it waits for, they would be left in sync, and be dead.
@@ -248,11 +246,7 @@ impl Controller {
         let broker = &image.brokers[&id];
         let mut records = Vec::new();
         if request.want_shut_down {
-            let hands_over = true;
-            mutant!(NoHandOver => hands_over = false);
-            if hands_over {
-                records = elections::handed_over(image, id);
-            }
+            records = elections::handed_over(image, id);
             response.should_shut_down = records.is_empty();
             if records.is_empty() && !broker.fenced && id != turn.me() {
                 records.push(fence(id, broker, true));
@@ -269,11 +263,7 @@ impl Controller {
             self.note_step_downs(id, &records);
             records.extend(elected.into_iter().chain(replaced).chain(restoring));
         }
-        let records_failures = true;
-        mutant!(FailedLogIsElected => records_failures = false);
-        if records_failures {
-            self.offline.insert(id, offline);
-        }
+        self.offline.insert(id, offline);
         heard(turn, id);
         // An unclean election must not overtake another change of its partition, so it waits for a heartbeat without one.
         if records.is_empty() && !request.want_shut_down {

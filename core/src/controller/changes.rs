@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 
 use crate::command::Record;
 use crate::error::{ErrorCode, Reject};
-use crate::mutant;
 use crate::wire::Str;
 
 /// Bytes that one command may have, more or less. It goes to every controller in one frame, and all that is decided later waits for it: a
@@ -48,12 +47,8 @@ impl Changes {
     fn hold(&mut self, records: Vec<Record>) -> Result<(), Reject> {
         let bytes = records.iter().map(Record::weight).sum();
         let left = self.room.checked_sub(bytes);
-        let is_limited = true;
-        mutant!(CommandOfAnySize => is_limited = false);
-        if is_limited {
-            self.room = left.unwrap_or(0);
-            left.ok_or_else(too_much)?;
-        }
+        self.room = left.unwrap_or(0);
+        left.ok_or_else(too_much)?;
         if !self.validate_only {
             self.records.extend(records);
         }

@@ -32,7 +32,6 @@ use crate::command::{Command, Record};
 use crate::effect::Effect;
 use crate::ids::{BrokerId, ConnId, MetaIndex, ProposalId};
 use crate::image::Image;
-use crate::mutant;
 use crate::protocol::Control;
 use crate::quorum::QuorumRole;
 use crate::time::{TimerId, Wall};
@@ -244,10 +243,7 @@ impl Controller {
             return false;
         };
         let id = BrokerId(request.broker_id);
-        let changes_nothing =
-            !request.want_shut_down && image.is_alive(id) && self.planned(image).is_alive(id);
-        mutant!(HeartbeatWaits => changes_nothing = false);
-        changes_nothing
+        !request.want_shut_down && image.is_alive(id) && self.planned(image).is_alive(id)
     }
 }
 

@@ -13,7 +13,6 @@ use crate::ids::BrokerId;
 use crate::image::{
     Image, ResourceType, check_config, check_together, illegal_name, is_reserved, usable_brokers,
 };
-use crate::mutant;
 use crate::names::is_internal;
 use crate::turn::Turn;
 use crate::wire::generated::create_topics_request::RestoredLog;
@@ -222,7 +221,6 @@ impl<'a> Brokers<'a> {
     fn spread(&self, factor: usize, first: usize, count: usize) -> Result<Vec<Vec<i32>>, Reject> {
         let Self { alive, away, .. } = self;
         let may = alive.len() + away.len();
-        mutant!(OnlyAliveHold => may = alive.len());
         if factor < 1 || factor > may || alive.is_empty() {
             let mut why = format!(
                 "cannot reach replication factor {factor}: the cluster has {may} brokers, of which {} are alive",
@@ -359,7 +357,6 @@ fn place(
         return Err(Reject::new(ErrorCode::InvalidPartitions, why));
     }
     let first = image.topics.len() + before;
-    mutant!(SameBrokerFirst => first = 0);
     let factor = usize::try_from(factor).unwrap_or(0);
     brokers.spread(factor, first, partitions as usize)
 }

@@ -144,7 +144,6 @@ impl Controller {
             }
             // Another ISR member is about to take over, and nothing is lost then.
             let has_working_member = partition.isr.iter().any(|id| works(*id));
-            mutant!(BrokenLeaderStays => has_working_member = true);
             if has_working_member {
                 return Err(plain(ErrorCode::ElectionNotNeeded));
             }

@@ -222,7 +222,6 @@ impl Classic {
         let wait = self.delayed.map_or(longest, |delay| delay.each);
         fx.arm(self.rebalance_timer(fx.log), wait);
         let completes_at_once = is_first && self.delayed.is_none();
-        mutant!(FirstWaitsForGuests => completes_at_once = false);
         if completes_at_once {
             // Whoever was only given an id may never use it: nobody who is here waits for that.
             self.complete_join(fx);
@@ -242,9 +241,7 @@ impl Classic {
     fn rebalance_timeout(&self) -> Duration {
         let members = self.members.values();
         let timeouts = members.map(|member| member.rebalance_timeout);
-        let longest = timeouts.clone().max();
-        mutant!(ImpatientRebalance => longest = timeouts.min());
-        longest.unwrap_or_default()
+        timeouts.max().unwrap_or_default()
     }
 
     /// Completes the join if all are here.
@@ -302,7 +299,6 @@ impl Classic {
             if next.is_none() && !self.members.is_empty() {
                 // Only static members are left, and none has come back yet: wait on. They may have said that nobody is to wait for them at all.
                 let wait = self.rebalance_timeout().max(LEAST_WAIT);
-                mutant!(WaitForNoTime => wait = self.rebalance_timeout());
                 fx.arm(self.rebalance_timer(fx.log), wait);
                 return;
             }
@@ -436,11 +432,7 @@ impl Classic {
     /// A member's sync waits for the leader's; its session does not run meanwhile.
     pub(super) fn await_sync(&mut self, id: &Str, awaiting: Awaiting, fx: &mut Effects) {
         self.synced(id, fx);
-        let pauses_session = true;
-        mutant!(SessionRunsInSync => pauses_session = false);
-        if pauses_session {
-            fx.disarm(self.session_timer(fx.log, id));
-        }
+        fx.disarm(self.session_timer(fx.log, id));
         (fx.waiting).push((awaiting.id, sync_refused(ErrorCode::NotCoordinator)));
         let member = self.members.get_mut(id);
         if let Some(before) = member.and_then(|member| member.sync.replace(awaiting)) {
@@ -488,11 +480,7 @@ impl Classic {
 
     /// A member was heard of. The session of one that waits for the others does not run, whatever else it says meanwhile.
     pub(super) fn arm_session(&self, id: &Str, fx: &mut Effects) {
-        let waits = |member: &Member| {
-            let waits = member.join.is_some() || member.sync.is_some();
-            mutant!(SessionRunsOnceHeard => waits = false);
-            waits
-        };
+        let waits = |member: &Member| member.join.is_some() || member.sync.is_some();
         if let Some(member) = self.members.get(id).filter(|member| !waits(member)) {
             mutant!(SessionOfMemberNeverEnds => return);
             fx.arm(self.session_timer(fx.log, id), member.session_timeout);

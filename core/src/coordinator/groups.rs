@@ -359,11 +359,7 @@ impl Groups {
                         ErrorCode::IllegalGeneration
                     }
                     Ok(()) => {
-                        let renews_session = true;
-                        mutant!(HeartbeatIsNoSign => renews_session = false);
-                        if renews_session {
-                            group.arm_session(&request.member_id.detach(), fx);
-                        }
+                        group.arm_session(&request.member_id.detach(), fx);
                         match group.phase {
                             Phase::Empty => ErrorCode::UnknownMemberId,
                             Phase::Preparing => {

@@ -253,7 +253,6 @@ fn replace(group: &mut Classic, old: &Str, join: &Join<'_>, fx: &mut Effects) {
     let same = then == now || topics_of(&then).is_some_and(|then| topics_of(&now) == Some(then));
     group.members.insert(id.clone(), new);
     let agrees = group.elect_protocol() == group.protocol;
-    mutant!(PreferenceUnheard => agrees = true);
     let unchanged = group.phase == Phase::Stable && same && agrees;
     let record = Entry::of(group, fx.wall).record(fx.wall);
     if !unchanged || !fx.fits(core::slice::from_ref(&record)) {

@@ -412,13 +412,7 @@ impl<M: Machine> Coordinators<M> {
         log: LogId,
         decide: impl FnOnce(&mut M, &mut Effects),
     ) {
-        let coordinator = self.all.get_mut(&log);
-        let has_read = |one: &&mut Coordinator<M>| {
-            let is_loaded = one.has_read();
-            mutant!(G03ExpireWhileLoading => is_loaded = true);
-            is_loaded
-        };
-        let coordinator = coordinator.filter(has_read);
+        let coordinator = self.all.get_mut(&log).filter(|one| one.has_read());
         // It may go with its topic, and not know yet.
         if let Some(coordinator) = coordinator.filter(|_| replicas.get(log).is_some()) {
             let mut fx = effects(turn, replicas, log);
@@ -573,7 +567,6 @@ impl Coordinators {
 fn effects(turn: &Turn<'_>, replicas: &ReplicaTable, log: LogId) -> Effects {
     let partition = replicas.partition(log);
     let max_bytes = partition.settings.max_message_bytes as usize;
-    mutant!(GroupRecordOfAnySize => max_bytes = usize::MAX);
     let end = partition.log().map_or(0, Log::end);
     Effects {
         expiry_time: turn.expiry_time(),

@@ -108,12 +108,8 @@ pub(crate) fn fetch(
             // Whoever merely says so is no follower of anything.
             request.replica_id = NOBODY;
         }
-        let is_limited = true;
-        mutant!(AnswerOfAnySize => is_limited = false);
-        if is_limited {
-            request.max_bytes = request.max_bytes.min(MAX_RESPONSE_BYTES);
-            request.min_bytes = request.min_bytes.min(request.max_bytes.max(1));
-        }
+        request.max_bytes = request.max_bytes.min(MAX_RESPONSE_BYTES);
+        request.min_bytes = request.min_bytes.min(request.max_bytes.max(1));
         fetch_once(&mut request);
         if let Err(code) = turn.enter_fetch_session(asked, &mut request) {
             let mut reply = FetchReply::nothing(ErrorCode::None);
@@ -250,7 +246,6 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
             continue;
         };
         let has_news = settled || request.isolation_level != READ_COMMITTED;
-        mutant!(FetchSleepsOn => has_news = false);
         if !has_news {
             continue;
         }
@@ -294,7 +289,6 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
 pub(crate) fn wake_followers(turn: &mut Turn<'_>, asking: Vec<ConnId>) {
     for conn in asking {
         for id in turn.park.fetches_of(conn) {
-            mutant!(FollowerSleepsOn => continue);
             turn.timers.arm(TimerId::Park(id), turn.now.mono);
         }
     }

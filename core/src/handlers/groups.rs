@@ -11,7 +11,6 @@ use crate::coordinator::{
 use crate::error::ErrorCode;
 use crate::handlers::once::once;
 use crate::handlers::operations;
-use crate::mutant;
 use crate::notice::Phase;
 use crate::protocol::{Asked, Response};
 use crate::replica::ReplicaTable;
@@ -39,7 +38,6 @@ pub(crate) fn join_group(
     let new_id = if request.member_id.is_empty() {
         let client = asked.client.id.as_str();
         let named = &client[..client.floor_char_boundary(NAMED)];
-        mutant!(MemberIdOfAnyLength => named = client);
         Str::from(format!("{named}-{}", turn.next_id()))
     } else {
         Str::default()

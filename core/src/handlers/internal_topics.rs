@@ -7,7 +7,6 @@ use crate::config::ReplicationFactor;
 use crate::handlers::topics::create_needed;
 use crate::ids::BrokerId;
 use crate::image::usable_brokers;
-use crate::mutant;
 use crate::names::OFFSETS_TOPIC;
 use crate::notice::Notice;
 use crate::protocol::{Asked, Body, Response};
@@ -96,8 +95,7 @@ pub(super) fn create_internal(
     body: Body,
     refused: Response,
 ) {
-    let (mut topic, brokers) = (internal_topic(turn, &name), usable_brokers(turn.image));
-    mutant!(OffsetsOnWhoIsThere => topic.iter_mut().for_each(|topic| topic.replication_factor = topic.replication_factor.min(brokers as i16)));
+    let (topic, brokers) = (internal_topic(turn, &name), usable_brokers(turn.image));
     let Some(topic) = topic.filter(|topic| brokers >= topic.replication_factor as usize) else {
         return turn.reply(asked.id, refused);
     };

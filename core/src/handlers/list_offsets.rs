@@ -201,11 +201,10 @@ fn find(
             .next_upload_offset()
             .map_or_else(|| known(-1, -1), at),
         MAX_TIMESTAMP => {
-            let local = || log.segments.iter().map(|segment| segment.max_timestamp);
-            let greatest = local()
+            let local = log.segments.iter().map(|segment| segment.max_timestamp);
+            let greatest = local
                 .chain(remote.iter().map(|segment| segment.max_timestamp))
                 .max();
-            mutant!(GreatestTimeOfLast => greatest = local().last());
             match greatest.filter(|timestamp| *timestamp >= 0) {
                 Some(timestamp) => Found::Search { timestamp, limit },
                 None => known(-1, -1),

@@ -145,7 +145,6 @@ fn creatable(turn: &mut Turn<'_>, names: BTreeSet<Str>) -> Vec<CreatableTopic> {
     let config = turn.config;
     let topic = |name: Str| {
         let internal = internal_topic(turn, &name);
-        mutant!(OffsetsTopicAsAny => internal = None);
         internal.unwrap_or_else(|| CreatableTopic {
             name,
             num_partitions: if config.sets_partitions {

@@ -4,7 +4,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::error::{ErrorCode, Reject};
-use crate::mutant;
 use crate::wire::generated::FetchRequest;
 use crate::wire::{Str, Uuid};
 
@@ -14,11 +13,7 @@ pub(super) fn once<T, K: Ord>(
     key: impl Fn(&T) -> K,
 ) -> impl Iterator<Item = T> {
     let mut seen = BTreeSet::new();
-    let is_new = move |item: &T| {
-        let is_first = seen.insert(key(item));
-        mutant!(NamedTwiceToldTwice => is_first = true);
-        is_first
-    };
+    let is_new = move |item: &T| seen.insert(key(item));
     items.into_iter().filter(is_new)
 }
 

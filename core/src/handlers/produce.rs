@@ -126,7 +126,6 @@ pub(crate) fn produce(
         // what is stored here alone has none.
         let slots = Slots::new(slots);
         let has_timeout = slots.wait_for_others();
-        mutant!(TimeoutForOwnDisk => has_timeout = true);
         if has_timeout {
             turn.arm(TimerId::Park(id), wait);
         }

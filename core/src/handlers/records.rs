@@ -108,11 +108,7 @@ fn delete(
     mutant!(DeleteAll => offset = ALL);
     let start = match offset {
         ALL => partition.hw(),
-        offset if (0..=partition.hw()).contains(&offset) => {
-            let start = offset.max(partition.start());
-            mutant!(DeletedBelowStart => start = offset);
-            start
-        }
+        offset if (0..=partition.hw()).contains(&offset) => offset.max(partition.start()),
         _ => return Err(ErrorCode::OffsetOutOfRange),
     };
     replicas.delete_records(turn, id, start);

@@ -7,7 +7,6 @@ use super::transactions::in_version;
 use crate::coordinator::{Committer, Coordinators, Effects, Groups, Speaker};
 use crate::error::ErrorCode;
 use crate::handlers::admission;
-use crate::mutant;
 use crate::protocol::{Asked, Body, Response};
 use crate::records::build::Producer;
 use crate::replica::ReplicaTable;
@@ -66,11 +65,7 @@ pub(crate) fn txn_offset_commit(
     let refused = |code| {
         // That its coordinator is to be asked again is told to who produces in other words than here, where producers would give up for good.
         let code = match code {
-            ErrorCode::NotEnoughReplicas => {
-                let retriable = ErrorCode::CoordinatorNotAvailable;
-                mutant!(OffsetsToldAsRecords => retriable = in_version(code, asked.version, KNOWS_ABORTABLE));
-                retriable
-            }
+            ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorNotAvailable,
             code => in_version(code, asked.version, KNOWS_ABORTABLE),
         };
         let topics = named.iter().map(|topic| refused_topic(topic, code));

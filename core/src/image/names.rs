@@ -4,14 +4,11 @@ use alloc::format;
 use alloc::string::{String, ToString};
 
 use super::Image;
-use crate::mutant;
 use crate::wire::Str;
 
 /// True for the name of the metadata log, which is no topic: nobody creates it, or deletes what has its name (KAFKA-14358).
 pub(crate) fn is_reserved(name: &str) -> bool {
-    let is_reserved = name == "__cluster_metadata";
-    mutant!(MetadataLogIsTopic => is_reserved = false);
-    is_reserved
+    name == "__cluster_metadata"
 }
 
 /// Why `name` cannot be a topic's, if it cannot: Kafka's rules.
@@ -38,9 +35,7 @@ impl Image {
     /// The topic whose name differs in dots and underscores only: metrics would not tell the two apart, so Kafka has but one.
     pub(crate) fn colliding_topic(&self, name: &str) -> Option<&Str> {
         let like = |byte: u8| if byte == b'.' { b'_' } else { byte };
-        let cannot_collide = !name.contains(['.', '_']);
-        mutant!(NamesCollide => cannot_collide = true);
-        if cannot_collide {
+        if !name.contains(['.', '_']) {
             return None;
         }
         let alike = |other: &&Str| other.bytes().map(like).eq(name.bytes().map(like));

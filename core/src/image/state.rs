@@ -166,7 +166,6 @@ impl Image {
         self.index = index;
         let mut delta = Delta::default();
         let deposed = command.term < self.term;
-        mutant!(AnyTerm => deposed = false);
         let void = deposed || self.is_repeat(command.id);
         if void || on_another {
             return delta;

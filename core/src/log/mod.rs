@@ -276,7 +276,6 @@ impl Log {
     /// written to, another is begun.
     pub fn clear(&mut self) -> Vec<SegmentId> {
         let is_emptied = self.end() <= self.start;
-        mutant!(EmptiedSegmentStays => is_emptied = false);
         if is_emptied {
             self.seal();
         }
@@ -351,7 +350,6 @@ impl Log {
         limit: Offset,
         max_bytes: u32,
     ) -> Option<ReadPlan> {
-        mutant!(HolesForConsumers => return self.plan(log, from, limit, max_bytes));
         let from = self.segments.past_holes(from, limit.min(self.written));
         let segment = self.segments.holding(from);
         // The response lists aborted transactions up to the reach, which is only an estimate here.

@@ -269,11 +269,8 @@ impl Producers {
     /// written in that, and goes on with the sequence numbers of an earlier one.
     pub fn is_strange(&self, header: &Header) -> bool {
         let entry = self.entries.get(&header.producer_id);
-        let wrote = entry.is_some_and(|entry| {
-            let wrote = entry.epoch != header.producer_epoch || !entry.batches.is_empty();
-            mutant!(KnownByMarker => wrote = true);
-            wrote
-        });
+        let wrote = entry
+            .is_some_and(|entry| entry.epoch != header.producer_epoch || !entry.batches.is_empty());
         header.has_producer() && !wrote
     }
 

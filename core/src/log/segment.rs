@@ -109,7 +109,6 @@ impl Segment {
         }
         if self.size == 0 || self.since_index >= INDEX_INTERVAL {
             let is_full = self.index.len() >= ENTRIES;
-            mutant!(IndexGrows => is_full = false);
             if is_full {
                 let last = self.index.split_off(self.index.len() - RECENT);
                 self.thin(INDEX_INTERVAL);
@@ -324,9 +323,7 @@ impl Segment {
     /// Position of the last batch that is known to begin at or before `offset`.
     fn floor(&self, offset: Offset) -> u64 {
         let at = self.recent.partition_point(|&(base, _)| base <= offset);
-        let recent = self.recent[..at].last();
-        mutant!(MinBytesByIndex => recent = None);
-        if let Some(&(_, position)) = recent {
+        if let Some(&(_, position)) = self.recent[..at].last() {
             return position;
         }
         let at = self.index.partition_point(|entry| entry.offset <= offset);

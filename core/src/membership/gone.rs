@@ -6,7 +6,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
 use crate::ids::BrokerId;
-use crate::mutant;
 use crate::quorum::QuorumMember;
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -34,7 +33,6 @@ impl Gone {
 
     /// A leader has answered.
     pub(crate) fn on_answered(&mut self, id: BrokerId) {
-        mutant!(BrokenOnce => return);
         self.broken.remove(&id);
     }
 

@@ -90,7 +90,7 @@ impl Session {
     }
 
     /// Tells the active controller that this broker is alive, and whether it wants to stop.
-    pub(crate) fn send_heartbeat(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
+    fn send_heartbeat(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
         if turn.image.growing_partitions().next().is_some() {
             turn.push(Effect::MeasureDisk);
         }
@@ -288,7 +288,6 @@ fn offline_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<OfflineTopic> {
         let image = turn.image.partition(partition.topic_id, partition.number);
         image.is_some_and(|image| {
             let in_sync = image.isr.contains(&me) && image.isr.len() > 1;
-            mutant!(FailedFollowerUntold => if image.leader.is_some_and(|id| id != me) { return false });
             let is_frail = image.leader.is_none() || image.isr.len() <= 1;
             in_sync || is_frail && !partition.is_suspended()
         })

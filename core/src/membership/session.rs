@@ -146,7 +146,6 @@ impl Session {
         turn.timers.arm(TimerId::OwnSession, since.after(session));
         if turn.timers.take_due(&TimerId::OwnSession, turn.now.mono) {
             // It comes too late to say anything: the session before may be over, and is yet to be judged.
-            mutant!(LateAnswerEndsSession => before = None);
             if let Some(before) = before {
                 turn.timers.arm(TimerId::OwnSession, before);
             }

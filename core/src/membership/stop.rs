@@ -6,7 +6,6 @@ use super::Gone;
 use crate::effect::Effect;
 use crate::ids::BrokerId;
 use crate::image::PartitionImage;
-use crate::mutant;
 use crate::replica::Replicas;
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -66,13 +65,8 @@ pub(crate) fn maybe_handed_over(turn: &mut Turn<'_>, replicas: &mut Replicas) {
 fn has_to_hand_over(turn: &Turn<'_>) -> bool {
     let (me, image) = (turn.me(), turn.image);
     let other = |id: &BrokerId| *id != me && image.is_alive(*id) && !Gone::seems_gone(turn, *id);
-    let follows = |leader: BrokerId| {
-        let is_other = other(&leader);
-        mutant!(FollowerStopsUntold => is_other = false);
-        is_other
-    };
     let concerned = |partition: &PartitionImage| {
-        let is_led = partition.leader.is_some_and(|id| id == me || follows(id));
+        let is_led = partition.leader.is_some_and(|id| id == me || other(&id));
         is_led && partition.isr.contains(&me) && partition.isr.iter().any(other)
     };
     let mut topics = image.topics.values();

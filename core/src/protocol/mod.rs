@@ -20,7 +20,6 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::ids::ReqId;
-use crate::mutant;
 use crate::security::Identity;
 use crate::wire::{Reader, Str, Uuid, WireError};
 
@@ -148,7 +147,6 @@ pub fn decode_from(
     is_node: bool,
 ) -> Result<Request, WireError> {
     let served = served(key, client.origin).filter(|api| (api.min..=api.max).contains(&version));
-    mutant!(RequestOfAnySize => is_node = true);
     let (most, elements) = if is_node {
         (usize::MAX, usize::MAX)
     } else {

@@ -44,7 +44,6 @@ pub fn check_client(bytes: &Bytes) -> Result<Batch, ErrorCode> {
         !header.is_transactional()
     };
     let is_its_own = header.attributes & !CLIENT_ATTRIBUTES == 0;
-    mutant!(AnyAttributes => is_its_own = true);
     if !is_its_own || !counts || !producer {
         return Err(ErrorCode::InvalidRecord);
     }

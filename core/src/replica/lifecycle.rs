@@ -324,11 +324,7 @@ impl Partition {
         };
         let (epoch, start) = (image.leader_epoch, log.end());
         log.epochs.truncate(start);
-        let starts_epoch = true;
-        mutant!(R08NoEpochOfSilentLeader => starts_epoch = false);
-        if starts_epoch {
-            log.epochs.assign(epoch, start);
-        }
+        log.epochs.assign(epoch, start);
         let (isr, partition_epoch) = (image.isr.clone(), image.partition_epoch);
         let resigned = self.lifecycle.resigned_isr.take().map(|boxed| *boxed);
         mutant!(ReopenedForgetsInSync => resigned = None);

@@ -39,7 +39,6 @@ use crate::finding::Finding;
 use crate::ids::{BrokerId, CallId, ConnId, LogId, Offset, ProposalId, ReadId, ReqId};
 use crate::image::Image;
 use crate::limit_cap::LimitCap;
-use crate::mutant;
 use crate::notice::Notice;
 use crate::protocol::{FetchReply, Reply, Request, Response};
 use crate::quorum::{QuorumMember, QuorumRole};
@@ -215,7 +214,6 @@ impl Turn<'_> {
     /// Like [`Self::notice`], of what the metadata says: what it says of the time before this run is no news.
     pub(crate) fn note_news(&mut self, note: Notice) {
         let is_news = self.is_registered() || self.is_controller() && !self.config.is_broker;
-        mutant!(HistoryIsNews => is_news = true);
         if is_news {
             self.notice(note);
         }

@@ -13,7 +13,6 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use highwater_core::api::Origin;
-use highwater_core::mutant;
 use tokio::sync::Notify;
 
 use crate::io::clock;
@@ -117,7 +116,6 @@ impl ResponseBudget {
     /// How many files that nobody else reads one more answer may be made from: half of what is left, so that no single client takes all. If that
     /// is none, room is made.
     pub(crate) fn files_for(&self, origin: Origin) -> usize {
-        mutant!(FilesForAll => return usize::MAX);
         let room = &self.0;
         room.has(&room.files);
         let all = match origin {

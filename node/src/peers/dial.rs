@@ -137,9 +137,7 @@ impl Dial {
 
     /// The connection was of use.
     pub(super) fn worked(&mut self) {
-        let rest = FIRST_REST;
-        mutant!(RestsStayLong => rest = self.rest);
-        self.rest = rest;
+        self.rest = FIRST_REST;
         self.not_before = Duration::ZERO;
         self.logged.clear();
     }

@@ -75,11 +75,7 @@ impl Next {
             Store::Replace(ticket, bytes) => {
                 self.tickets.push(ticket);
                 // It says all that the stores before it do.
-                let clears_records = true;
-                mutant!(JournalRepeats => clears_records = false);
-                if clears_records {
-                    self.records.clear();
-                }
+                self.records.clear();
                 self.whole = Some(bytes);
             }
         }

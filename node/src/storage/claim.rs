@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use highwater_core::mutant;
 use highwater_core::wire::Uuid;
 
 use crate::io::{disk, entropy};
@@ -176,12 +175,8 @@ async fn take_stopped(data: &Path) -> io::Result<Option<i64>> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),
     };
-    let removes_marker = true;
-    mutant!(L04StopStaysNoted => removes_marker = false);
-    if removes_marker {
-        disk::remove_file(&path).await?;
-        disk::sync_dir(data).await?;
-    }
+    disk::remove_file(&path).await?;
+    disk::sync_dir(data).await?;
     Ok(std::str::from_utf8(&said)
         .ok()
         .and_then(|epoch| epoch.parse().ok()))

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use highwater_core::Lack;
-use highwater_core::mutant;
 
 use super::free_space::spare;
 use crate::io::clock;
@@ -33,9 +32,7 @@ where
 {
     loop {
         match step().await {
-            Err(error) if lack(&error) == Some(Lack::Descriptors) => {
-                mutant!(RemovedOnce => return Err(error));
-            }
+            Err(error) if lack(&error) == Some(Lack::Descriptors) => {}
             done => return done,
         }
         clock::sleep(RETRY_BACKOFF).await;

@@ -489,7 +489,6 @@ pub(super) fn with_end(name: &str, end: &str) -> String {
     let (topic, number) = name.split_at(name.rfind('-').unwrap_or(name.len()));
     let room = NAME_LEN.saturating_sub(number.len() + end.len());
     let kept = topic.floor_char_boundary(room);
-    mutant!(LongNameNotShortened => kept = topic.len());
     format!("{}{number}{end}", &topic[..kept])
 }
 

@@ -4,7 +4,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use highwater_core::Lack;
-use highwater_core::mutant;
 
 use super::exhaustion::lack;
 use super::reservation::{Counter, Reservation};
@@ -84,7 +83,6 @@ impl FreeSpace {
             // Other files grow too, so records take at most half of the reserve's size before the next check.
             self.spare = (spare / 2).min(reserve(room) / 2).max(bytes);
         }
-        mutant!(RoomNotTaken => bytes = 0);
         (self.spare, self.rejected) = (self.spare - bytes, 0);
         Ok(self.reserved.reserve(bytes))
     }

@@ -210,9 +210,8 @@ async fn remove_strays(folder: &Path, recovered: &Recovered) -> io::Result<()> {
         let stale = is_index && !indexes.contains(&name);
         // A checkpoint that is being written is nobody else's.
         let of_segment = name.starts_with(|first: char| first.is_ascii_digit());
-        let is_compacting = name.ends_with(compact::UNFINISHED);
-        mutant!(UnfinishedStays => is_compacting = false);
-        let unfinished = is_compacting || of_segment && name.ends_with(".new");
+        let unfinished =
+            name.ends_with(compact::UNFINISHED) || of_segment && name.ends_with(".new");
         let is_journal_id = JournalId::is_file_name(&name);
         mutant!(JournalIdOutlivesRecovery => is_journal_id = false);
         if !dir && (stale || unfinished || is_journal_id) {

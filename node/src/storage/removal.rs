@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_core::mutant;
 use highwater_core::probe;
 use highwater_core::wire::Uuid;
 use tokio::sync::Semaphore;
@@ -33,7 +32,6 @@ impl Removal {
             return;
         };
         tracing::warn!(event = "directory_removal_failed", folder = self.directory, %error, "failed to remove the directory of a deleted topic; will retry");
-        mutant!(RemovedOnce => return);
         probe!(RemovalRetried);
         let mut backoff = RETRY_BACKOFF;
         loop {

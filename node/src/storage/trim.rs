@@ -3,7 +3,6 @@
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use highwater_core::mutant;
 use highwater_core::{LogId, Offset, SegmentId};
 use tokio::sync::oneshot;
 
@@ -72,11 +71,7 @@ impl Storage {
         gone: Vec<SegmentId>,
         waiter: Option<oneshot::Sender<()>>,
     ) {
-        let closes_files = true;
-        mutant!(GoneStaysOpen => closes_files = false);
-        if closes_files {
-            self.files.forget(id, &gone);
-        }
+        self.files.forget(id, &gone);
         if let Some(log) = self.logs.get(id).filter(|_| !gone.is_empty()) {
             log.files.release(
                 &self.opener.works,

@@ -227,7 +227,6 @@ impl Lane {
         state.total = others + to;
         hold.bytes = to;
         // To ask for room is not to move: a frame does so with each byte.
-        mutant!(DropsAreMoves => waited = true);
         if waited {
             hold.moved = now;
         }

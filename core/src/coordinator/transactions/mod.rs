@@ -101,7 +101,6 @@ impl Transactions {
             // Whoever was here before another came is told nothing.
             one.previous = one.previous.filter(|_| known.is_some());
         }
-        mutant!(TimeoutOfFormer => timeout_ms = one.timeout_ms);
         one.timeout_ms = timeout_ms;
         (one.phase, one.started) = (Phase::Empty, None);
         one.write(id, fx);

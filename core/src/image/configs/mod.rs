@@ -406,9 +406,7 @@ fn kind_of(of: ResourceType, name: &str) -> Option<&'static Kind> {
 /// Nothing that clients choose may have it: at the end of a journal that was torn, it could pass for the head of something that was written whole,
 /// and the journal for one that was damaged.
 pub(crate) fn has_nul(text: &str) -> bool {
-    let has_nul = text.contains('\0');
-    mutant!(AnyCharacter => has_nul = false);
-    has_nul
+    text.contains('\0')
 }
 
 /// Checks a config of a resource, on a node that flushes by `flush`.

@@ -174,7 +174,6 @@ impl Following {
 
     /// Schedules a report to a follower's leader, for after this turn. Called when its stored offset or its log start has advanced.
     pub(super) fn report_stored(&mut self, turn: &mut Turn<'_>, partition: &Partition) {
-        mutant!(SyncUntold => return);
         if let Some((Follower { leader, .. }, _)) = partition.following()
             && let Some(fetcher) = self.by_leader.get_mut(&leader)
         {
@@ -389,7 +388,6 @@ impl Fetcher {
         let mut succeeded = applied.named.difference(&applied.failed);
         let is_in_flight_incomplete =
             self.in_flight.is_some() && succeeded.any(|log| self.logs.contains(log));
-        mutant!(CrossedAnswerRests => is_in_flight_incomplete = false);
         if applied.is_session_lost {
             self.has_session = false;
         }

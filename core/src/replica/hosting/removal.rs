@@ -12,7 +12,6 @@ use super::roles::report_demands;
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::image::{Image, Topic};
-use crate::mutant;
 use crate::names::folder;
 use crate::notice::Notice;
 use crate::replica::history::{Removal, may_delete_past_replica, remove_directory};
@@ -80,7 +79,6 @@ impl Replicas {
         turn.notice(Notice::ReplicaRemoved {
             folder: folder.clone(),
         });
-        mutant!(MovedReplicaStays => return self.maybe_end_hang(turn));
         remove_directory(turn, id, folder, topic_id, kept_for);
         self.maybe_end_hang(turn);
     }

@@ -430,7 +430,6 @@ impl Leader {
         let flushed = progress.map_or(0, |progress| progress.flushed);
         mutant!(LagByWritten => flushed = progress.map_or(0, |progress| progress.written));
         let target = self.lag_targets.insert(follower, end);
-        mutant!(LagByPresentEnd => target = target.map(|_| end));
         let has_fetched = |id| self.followers.contains_key(id);
         if unproven && !self.in_sync.members.iter().any(has_fetched) {
             return false;

@@ -11,7 +11,6 @@ use crate::checkpoint::Checkpoint;
 use crate::effect::SegmentOp;
 use crate::ids::{Epoch, Offset, SegmentId};
 use crate::log::{Log, Placement};
-use crate::mutant;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
@@ -136,10 +135,7 @@ impl Checkpoints {
     /// Records that compaction replaced segments of a log that now has `segment_count`. Returns true if a checkpoint is due.
     pub(super) fn on_replaced(&mut self, segments: Vec<SegmentId>, segment_count: usize) -> bool {
         self.replaced.extend(segments);
-        let is_due =
-            self.replaced.len() > segment_count / SEGMENTS_PER_STEP || self.delete_replaced_now;
-        mutant!(CheckpointForEachRewritten => is_due = true);
-        is_due
+        self.replaced.len() > segment_count / SEGMENTS_PER_STEP || self.delete_replaced_now
     }
 
     /// Records the end of a compaction.
@@ -173,7 +169,6 @@ impl Checkpoints {
         let is_final = turn.has_handed_over() && log.flushed() == log.end() && !self.covers_log;
         let steps = log.segments.iter().count() / SEGMENTS_PER_STEP;
         let is_worth_writing = self.appended_bytes >= steps as u64 * (interval / 32);
-        mutant!(CheckpointForEachSegment => is_worth_writing = true);
         is_final
             || self.recovered_end.is_some_and(|end| safe >= end)
                 && self.is_worth_writing_early(turn, log)

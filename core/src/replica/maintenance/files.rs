@@ -9,7 +9,6 @@ use crate::config::FlushPolicy;
 use crate::effect::{Cut, Effect, SegmentOp};
 use crate::ids::{Gen, Offset, SegmentId};
 use crate::log::Log;
-use crate::mutant;
 use crate::notice::Notice;
 use crate::read_plan::IndexPiece;
 use crate::replica::partition::Partition;
@@ -99,7 +98,6 @@ impl LogFiles<'_> {
         let gone = self.partition.trim();
         let needs_fsync =
             self.partition.settings.flush == FlushPolicy::Os && self.partition.trims_once_synced();
-        mutant!(TrimWaitsForSync => needs_fsync = false);
         if needs_fsync {
             self.push(turn, SegmentOp::Hurry);
         }

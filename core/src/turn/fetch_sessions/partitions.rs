@@ -138,7 +138,6 @@ impl Partitions {
         for rank in advanced {
             self.move_to_back(rank);
         }
-        mutant!(SessionForgetsNothing => return);
         for topic in &request.forgotten_topics_data {
             for &number in &topic.partitions {
                 self.forget(index, &(number, topic.topic_id, topic.topic.clone()));

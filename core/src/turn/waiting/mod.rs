@@ -74,7 +74,6 @@ impl Turn<'_> {
             } => {
                 let expects_none =
                     matches!(&request.body, Body::Produce(produce) if produce.acks == 0);
-                mutant!(UnwantedAnswer => expects_none = false);
                 if expects_none {
                     self.refuse_in_silence(id);
                 } else {

@@ -9,7 +9,6 @@ use bytes::Bytes;
 
 use crate::error::ErrorCode;
 use crate::ids::{LogId, ReadId};
-use crate::mutant;
 use crate::turn::Turn;
 use crate::turn::reader::Reader;
 use crate::wire::generated::share_fetch_response::AcquiredRecords;
@@ -95,7 +94,6 @@ pub(crate) struct Acquisition {
 
 impl Searching {
     pub(crate) fn cancel(&self, turn: &mut Turn<'_>) {
-        mutant!(SearchForNobody => return);
         self.reads
             .values()
             .for_each(|(_, read)| turn.reader.release(*read));

@@ -82,7 +82,6 @@ impl Slots {
 
     /// Nothing of `log` is waited for any more, or nothing at all: what was.
     pub(super) fn give_up(&mut self, log: Option<LogId>) -> Vec<Slot> {
-        mutant!(GiveUpAll => log = None::<LogId>);
         let all = match log {
             Some(log) => self.range(|mark| mark.log < log, |mark| mark.log <= log),
             None => 0..self.all.len(),

@@ -4,7 +4,6 @@ use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use highwater_core::mutant;
 use tokio::sync::Notify;
 
 use crate::io::clock;
@@ -89,14 +88,11 @@ impl Idle {
 
     /// Resolves once the connection has been idle for too long.
     pub(crate) async fn over(&self) -> io::Error {
-        let limit = self.limit;
-        mutant!(IdleForEver => limit = None);
-        let Some(limit) = limit else {
+        let Some(limit) = self.limit else {
             return std::future::pending().await;
         };
         loop {
             let waits = self.unanswered.load(Ordering::Relaxed) > 0;
-            mutant!(IdleThoughWaiting => waits = false);
             let last = Duration::from_millis(self.last.load(Ordering::Relaxed));
             let since = if waits { clock::mono() } else { last };
             let locked_until = Duration::from_millis(self.locked_until.load(Ordering::Relaxed));

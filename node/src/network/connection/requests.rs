@@ -12,7 +12,7 @@ use highwater_core::wire::generated::{
     ForwardedRequest, ListOffsetsRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
 };
 use highwater_core::wire::{Message, Reader, Request as _, Str, WireError, frame};
-use highwater_core::{BrokerId, ConnId, Notice, ReqId, api, mutant};
+use highwater_core::{BrokerId, ConnId, Notice, ReqId, api};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::idle::Idle;
@@ -94,7 +94,6 @@ impl Requests<'_> {
         let kind = ended.as_ref().err().map(io::Error::kind);
         let is_client_error = self.entrance.origin == Origin::Client
             && matches!(kind, None | Some(io::ErrorKind::InvalidData));
-        mutant!(OwedAnswersDropped => is_client_error = false);
         if is_client_error || kind == Some(io::ErrorKind::PermissionDenied) {
             tokio::select! {
                 biased;
@@ -172,10 +171,8 @@ impl Requests<'_> {
             // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
             // have its room while it waits behind another: only who is being sent to is ever given up.
             let takes_room = key.is_some_and(response::takes_room);
-            mutant!(RoomBehindAnother => takes_room = false);
             // As in Kafka, a request finds done what came before it. Only those of one kind are in work together, and keep their order.
             let is_other = std::mem::replace(&mut self.last, key) != key;
-            mutant!(RequestOvertakes => is_other = false);
             let has_many_lookups =
                 key == Some(ListOffsetsRequest::API_KEY) && len > PIPELINED_LIST_OFFSETS_BYTES;
             if is_other || takes_room || has_many_lookups {

@@ -221,7 +221,6 @@ impl JournalFile {
 /// The journal only saves time, so it does not take the last free space from records.
 async fn check_free_space(path: &Path, capacity: u64) -> io::Result<()> {
     let is_low_on_space = spare(disk::room(path).await?) < 2 * capacity;
-    mutant!(JournalTakesLastSpace => is_low_on_space = false);
     if is_low_on_space {
         let text = "the disk has too little free space for the journal";
         return Err(io::Error::new(ErrorKind::StorageFull, text));
