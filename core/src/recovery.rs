@@ -439,9 +439,8 @@ impl Recovery {
                 self.outcome = Some(Ok(0));
                 return;
             }
-            let torn = false;
-            mutant!(StraddleIsTorn => torn = self.buffer.len() > HEADER_LEN);
-            let ends = at_end || torn || self.is_hopeless();
+            let ends = at_end || self.is_hopeless();
+            mutant!(StraddleIsTorn => ends = ends || self.buffer.len() > HEADER_LEN);
             if !whole && !ends {
                 return;
             }
@@ -501,17 +500,14 @@ impl Recovery {
         if falls {
             return None;
         }
-        let assigns_epoch = true;
-        mutant!(L08RecoveryForgetsEpochZero => assigns_epoch = header.leader_epoch != 0);
-        if assigns_epoch {
-            self.epochs.assign(header.leader_epoch, header.base_offset);
-        }
         let marker = batch.as_ref().and_then(Marker::of);
         self.producers.record(&header, marker);
         self.transactions.record(&header, marker);
         self.producers.enforce_limit(&self.transactions);
         self.current.push(&header);
         self.last_batch = Some(LastBatch::of(&header));
+        mutant!(L08RecoveryForgetsEpochZero => if header.leader_epoch == 0 { return Some(header.len as usize) });
+        self.epochs.assign(header.leader_epoch, header.base_offset);
         Some(header.len as usize)
     }
 
@@ -524,9 +520,8 @@ impl Recovery {
     fn next_file(&mut self) {
         let next = self.successor(self.current.end, self.file + 1);
         let at_cut = self.cut.is_some_and(|cut| self.current.end >= cut);
-        let ends = at_cut;
-        mutant!(RecoveryEndsWithSegment => ends = true);
-        let Some(at) = next.filter(|_| !ends) else {
+        mutant!(RecoveryEndsWithSegment => at_cut = true);
+        let Some(at) = next.filter(|_| !at_cut) else {
             self.end(0);
             return;
         };
@@ -551,8 +546,7 @@ impl Recovery {
     fn successor(&self, end: Offset, at: usize) -> Option<usize> {
         let rest = self.files.get(at..).unwrap_or_default();
         let next = rest.iter().position(|file| file.id.base >= end)?;
-        let same = |file: &SegmentFile| file.id.base == rest[next].id.base;
-        mutant!(LatestRevision => return rest.iter().rposition(same).map(|latest| at + latest));
+        mutant!(LatestRevision => next = rest.iter().rposition(|file| file.id.base == rest[next].id.base)?);
         Some(at + next)
     }
 

@@ -332,11 +332,12 @@ impl Saved {
                 if let Some(last) = snapshot.meta.last_log_id
                     && self.id_at(last.index) != Some(last)
                 {
-                    let clears_log = true;
-                    mutant!(SnapshotKeepsLog => clears_log = false);
-                    if clears_log {
-                        self.log.clear();
-                    }
+                    mutant!(SnapshotKeepsLog => {
+                        self.purge(last);
+                        self.snapshot = Some(snapshot);
+                        return;
+                    });
+                    self.log.clear();
                     self.purge(last);
                 }
                 self.snapshot = Some(snapshot);

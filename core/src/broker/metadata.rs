@@ -230,18 +230,21 @@ impl Broker {
         }
         self.replicas.remove_outdated(turn, before);
         self.on_broker_configs(turn);
-        let joined = self.maybe_registered(turn);
-        let updates_roles = true;
-        mutant!(RestoredIgnored => updates_roles = false);
-        if joined {
-            self.open_replicas(turn);
-        } else if updates_roles {
-            self.replicas.on_all_partitions(turn);
-        }
+        self.open_or_update_replicas(turn);
         self.coordinators
             .on_new_topics(turn, self.replicas.table_mut());
         self.session.on_metadata(turn, &mut self.replicas);
         self.on_topics(turn);
+    }
+
+    /// Opens the logs if a snapshot has this process's registration for the first time. Otherwise gives the replicas their roles in it.
+    fn open_or_update_replicas(&mut self, turn: &mut Turn<'_>) {
+        if self.maybe_registered(turn) {
+            self.open_replicas(turn);
+        } else {
+            mutant!(RestoredIgnored => return);
+            self.replicas.on_all_partitions(turn);
+        }
     }
 
     /// Compares the data directory with the metadata that has this process's registration, and opens the logs.

@@ -65,9 +65,8 @@ impl Broker {
         code: ErrorCode,
         followers: Vec<ConnId>,
     ) {
-        let acks = false;
-        mutant!(R21AckOnStepDown => acks = true);
-        turn.give_up_log(log, if acks { ErrorCode::None } else { code });
+        mutant!(R21AckOnStepDown => turn.give_up_log(log, ErrorCode::None));
+        turn.give_up_log(log, code);
         self.coordinators.stop(turn, log);
         self.transactions.stop(turn, log);
         handlers::wake_followers(turn, followers);

@@ -61,32 +61,30 @@ pub(super) fn restarted(
     ended: Ended,
 ) -> (Vec<Record>, bool) {
     let mut orphaned = false;
-    let stays = false;
-    mutant!(RestartedLeadsOn => stays = true);
-    let crashed = (ended == Ended::Killed && !stays).then_some(returned);
+    let crashed = (ended == Ended::Killed).then_some(returned);
+    mutant!(RestartedLeadsOn => crashed = None);
     let records = changes_after_crash(image, crashed.as_slice(), |partition| {
         if has_last_copy(partition, returned, directory) {
             return (Vec::from([returned]), Some(returned), true);
         }
-        let has_empty_disk = ended == Ended::Replaced;
-        mutant!(EmptyDiskLeads => has_empty_disk = false);
         let isr = match ended {
-            _ if has_empty_disk => bereft(partition, returned),
-            Ended::Killed | Ended::Replaced if !stays => remaining(partition, returned),
-            _ => partition.isr.clone(),
+            Ended::Stopped => partition.isr.clone(),
+            Ended::Killed => remaining(partition, returned),
+            Ended::Replaced => bereft(partition, returned),
         };
+        mutant!(EmptyDiskLeads => isr = if ended == Ended::Replaced { remaining(partition, returned) } else { isr });
+        mutant!(RestartedLeadsOn => isr = if ended == Ended::Killed { partition.isr.clone() } else { isr });
         orphaned |= isr.is_empty() && !partition.isr.is_empty();
         orphaned |= ended == Ended::Replaced && partition.replicas == [returned];
         let leads = partition.leader == Some(returned);
         let itself = isr.contains(&returned).then_some(returned);
         let leader = match partition.leader {
             Some(other) if !leads => Some(other),
-            _ if stays => itself,
             _ => elect(image, partition, &isr, returned).or(itself),
         };
-        let leads_anew = leads;
-        mutant!(RestartKeepsEpoch => leads_anew = false);
-        (isr, leader, leads_anew || leader != partition.leader)
+        mutant!(RestartedLeadsOn => leader = partition.leader.filter(|_| !leads).or(itself));
+        mutant!(RestartKeepsEpoch => leads = false);
+        (isr, leader, leads || leader != partition.leader)
     });
     (records, orphaned)
 }
@@ -254,13 +252,8 @@ pub(crate) fn elect_preferred(
 }
 
 /// Returns the change that makes `leader` the leader and only ISR member, although it may lack acknowledged records.
-pub(super) fn unclean_change(
-    (topic, number): (Uuid, i32),
-    partition: &PartitionImage,
-    leader: BrokerId,
-) -> Record {
+pub(super) fn unclean_change((topic, number): (Uuid, i32), leader: BrokerId) -> Record {
     let isr = Vec::from([leader]);
-    mutant!(UncleanJoinsInSync => isr = partition.isr.iter().copied().chain([leader]).collect());
     Record::PartitionChange(PartitionChangeRecord {
         unclean: true,
         ..changed(topic, number, Some(isr), Some(Some(leader)))

@@ -202,13 +202,13 @@ impl Controller {
         let leader = Some(candidates.min_by_key(|id| self.is_corrupt(*id, key))?);
         // A new epoch, even for the same leader. If a removed broker is added again with an empty log, the leader must not believe a
         // delayed fetch from its former replica.
-        let is_new_epoch = true;
-        mutant!(RemovalKeepsEpoch => is_new_epoch = leader != partition.leader);
+        let new_leader = Some(leader);
+        mutant!(RemovalKeepsEpoch => new_leader = new_leader.filter(|new| *new != partition.leader));
         records.push(change(
             key.0,
             key.1,
             (kept.len() < isr.len()).then_some(kept),
-            is_new_epoch.then_some(leader),
+            new_leader,
         ));
         Some(records)
     }

@@ -50,11 +50,8 @@ impl Controller {
             return;
         }
         let again = heartbeat(turn) * LAST_HEARTBEATS;
-        let retries = true;
-        mutant!(FenceOnce => retries = false);
-        if retries {
-            turn.arm(TimerId::BrokerSession(id), again);
-        }
+        turn.arm(TimerId::BrokerSession(id), again);
+        mutant!(FenceOnce => turn.timers.disarm(&TimerId::BrokerSession(id)));
         turn.next.push_back(Next::Fences(again));
         let image = self.planned(turn.image);
         let Some(broker) = image.brokers.get(&id).filter(|broker| !broker.fenced) else {

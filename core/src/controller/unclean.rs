@@ -172,13 +172,12 @@ impl Controller {
         partition: &PartitionImage,
         candidates: &[(BrokerId, Candidate)],
     ) -> Option<BrokerId> {
-        let is_blind = false;
-        mutant!(UncleanElectsEmpty => is_blind = true);
         let replaced = partition.last_in_sync.map(|(id, _)| id);
+        mutant!(UncleanElectsEmpty => replaced = None);
         // Decides between equal logs, and between logs that are not known.
         let doubts = |&(id, candidate): &(BrokerId, Candidate)| {
             (
-                replaced == Some(id) && !is_blind,
+                replaced == Some(id),
                 candidate == Candidate::Failed || self.is_corrupt(id, key),
                 matches!(candidate, Candidate::Open(end) if end.was_compacted),
                 !image.eligible_leaders(key.0, key.1).contains(&id),
@@ -191,9 +190,10 @@ impl Controller {
         });
         let best = possible.min_by(|one, other| {
             let by_log = match (one.1, other.1) {
-                (Candidate::Open(one), Candidate::Open(other)) if !is_blind => other.compare(one),
+                (Candidate::Open(one), Candidate::Open(other)) => other.compare(one),
                 _ => Ordering::Equal,
             };
+            mutant!(UncleanElectsEmpty => by_log = Ordering::Equal);
             by_log.then_with(|| doubts(one).cmp(&doubts(other)))
         });
         best.map(|(id, _)| *id)
@@ -286,7 +286,10 @@ fn election(
     leader: BrokerId,
     candidates: &[(BrokerId, Candidate)],
 ) -> Vec<Record> {
-    let mut records = Vec::from([unclean_change(key, partition, leader)]);
+    let mut records = Vec::from([unclean_change(key, leader)]);
+    mutant!(UncleanJoinsInSync => if let Record::PartitionChange(change) = &mut records[0] {
+        change.isr = Some(partition.isr.iter().chain([&leader]).map(|id| id.0).collect());
+    });
     let end = kept_end(image, key, leader, candidates).unwrap_or_default();
     let raised_epoch = candidates
         .iter()

@@ -70,20 +70,21 @@ impl Machine for Groups {
             }
             return;
         }
-        if entry.is_none() {
+        let Some(entry) = entry else {
             self.replay_share_group(record);
             self.replay_streams_group(record);
             return self.replay_consumer_group(record);
-        }
-        if let Some(entry) = entry.filter(|entry| !self.is_ignored(entry)) {
-            if let Entry::Offset {
-                group, value: None, ..
-            } = &entry
-            {
-                mutant!(G10DeletionOfUnknown => assert!(self.offsets.contains_key(group)));
-            }
-            self.apply(entry);
-        }
+        };
+        mutant!(GroupGoneIgnored => if matches!(entry, Entry::Offset { value: None, .. } | Entry::Group { value: None, .. }) { return });
+        mutant!(CommitForgetsLater => if let Entry::Offset { group, topic, partition, value: Some(_) } = &entry
+            && self.offsets.get(group).is_some_and(|known| known.contains_key(&(topic.clone(), *partition)))
+        {
+            return;
+        });
+        mutant!(G10DeletionOfUnknown => if let Entry::Offset { group, value: None, .. } = &entry {
+            assert!(self.offsets.contains_key(group));
+        });
+        self.apply(entry);
     }
 
     fn on_marker(&mut self, producer: i64, marker: Marker) {
@@ -231,29 +232,6 @@ impl Groups {
         awaited.flatten().map(|awaiting| awaiting.id)
     }
 
-    /// What known-wrong coordinators do not heed; nothing in the build that ships.
-    fn is_ignored(&self, entry: &Entry) -> bool {
-        match entry {
-            Entry::Offset { value: None, .. } | Entry::Group { value: None, .. } => {
-                let is_ignored = false;
-                mutant!(GroupGoneIgnored => is_ignored = true);
-                is_ignored
-            }
-            Entry::Offset {
-                group,
-                topic,
-                partition,
-                ..
-            } => {
-                let known = self.offsets.get(group);
-                let is_ignored = false;
-                mutant!(CommitForgetsLater => is_ignored = known.is_some_and(|known| known.contains_key(&(topic.clone(), *partition))));
-                is_ignored
-            }
-            Entry::Group { .. } => false,
-        }
-    }
-
     /// Changes the state as a record says.
     pub(super) fn apply(&mut self, entry: Entry) {
         match entry {
@@ -277,19 +255,15 @@ impl Groups {
                 partition,
                 value: None,
             } => {
-                let place = (group, topic, partition);
-                let supersedes_pending = true;
-                mutant!(DeletedComesBack => supersedes_pending = false);
-                if supersedes_pending {
-                    self.pending.supersede(&place, Offset::MAX);
-                }
-                let (group, topic, partition) = place;
+                let key = (topic, partition);
                 if let Some(offsets) = self.offsets.get_mut(&group) {
-                    offsets.remove(&(topic, partition));
+                    offsets.remove(&key);
                     if offsets.is_empty() {
                         self.offsets.remove(&group);
                     }
                 }
+                mutant!(DeletedComesBack => return);
+                self.pending.supersede(&(group, key.0, key.1), Offset::MAX);
             }
             Entry::Group { group, value: None } => {
                 self.groups.remove(&group);
@@ -362,17 +336,14 @@ impl Groups {
                         group.arm_session(&request.member_id.detach(), fx);
                         match group.phase {
                             Phase::Empty => ErrorCode::UnknownMemberId,
-                            Phase::Preparing => {
-                                let code = ErrorCode::RebalanceInProgress;
-                                mutant!(HeartbeatHidesRebalance => code = ErrorCode::None);
-                                code
-                            }
+                            Phase::Preparing => ErrorCode::RebalanceInProgress,
                             Phase::Completing | Phase::Stable => ErrorCode::None,
                         }
                     }
                 }
             }
         };
+        mutant!(HeartbeatHidesRebalance => code = if code == ErrorCode::RebalanceInProgress { ErrorCode::None } else { code });
         let response = HeartbeatResponse {
             error_code: code.code(),
             ..HeartbeatResponse::default()

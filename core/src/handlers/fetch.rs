@@ -409,13 +409,10 @@ fn ready_one(
         let upto = log.segments.reach(from, max_bytes).min(limit);
         let aborted = log.transactions.aborted(from, upto).into_iter();
         data.aborted_transactions = Some(aborted.map(passed_over).collect());
-        let reads_index = true;
-        mutant!(IndexNotRead => reads_index = false);
-        if reads_index {
-            let pieces = log.transactions.indexed(from, upto);
-            unlisted = Unlisted { pieces, upto };
-        }
+        let pieces = log.transactions.indexed(from, upto);
+        unlisted = Unlisted { pieces, upto };
     }
+    mutant!(IndexNotRead => unlisted = Unlisted::default());
     let Some(mut plan) = plan else {
         return data;
     };

@@ -167,13 +167,12 @@ fn find(
         });
     }
     // A consumer may see nothing above the high watermark, or what is certain; a replica, or a debugging consumer (-2), may.
-    let is_time = false;
-    mutant!(T20TimeBeyondStable => is_time = asked.timestamp >= 0);
     let limit = match replica {
-        -1 if isolation_level == READ_COMMITTED && !is_time => partition.stable(),
+        -1 if isolation_level == READ_COMMITTED => partition.stable(),
         -1 => partition.hw(),
         _ => log.end(),
     };
+    mutant!(T20TimeBeyondStable => limit = if replica == -1 && asked.timestamp >= 0 { partition.hw() } else { limit });
     let known = |offset: Offset, epoch: i32| Found::Known { offset, epoch };
     // The epochs of offsets below the local log are only in the object store.
     let at = |offset: Offset| {

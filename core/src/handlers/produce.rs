@@ -76,13 +76,10 @@ pub(crate) fn produce(
                 (Some(acks), _) => produce_one(turn, replicas, resolved, partition, acks, version),
             };
             refused |= result.is_err();
-            let waits = true;
-            mutant!(LaterTopicsNotAwaited => waits = topic_at == 0);
             if let Ok(Accepted {
                 wait_for: Some(mark),
                 ..
             }) = result
-                && waits
             {
                 slots.push(Slot {
                     mark,
@@ -109,6 +106,7 @@ pub(crate) fn produce(
         responses,
         ..ProduceResponse::default()
     };
+    mutant!(LaterTopicsNotAwaited => slots.retain(|slot| slot.place.0 == 0));
     let is_complete = slots.is_empty();
     mutant!(AckBeforeAppend => is_complete = true);
     if acks == Some(Acks::None) {

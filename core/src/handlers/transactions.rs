@@ -231,9 +231,8 @@ fn verify(
                 .map(|place| match state.writes_to(who, place) {
                     // Its leader knows more than this broker, which would take it for gone when the transaction ends, and have no marker written.
                     ErrorCode::None if !exists(image, place) => {
-                        let code = ErrorCode::UnknownTopicOrPartition;
-                        mutant!(VouchForUnknown => code = ErrorCode::None);
-                        code
+                        mutant!(VouchForUnknown => return ErrorCode::None);
+                        ErrorCode::UnknownTopicOrPartition
                     }
                     code => code,
                 }),

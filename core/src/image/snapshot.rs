@@ -340,9 +340,7 @@ fn topic_out((name, topic): (&Str, &Arc<Topic>)) -> SnapshotTopic {
 
 fn topic_in(topic: &SnapshotTopic) -> (Str, Arc<Topic>) {
     let configs = topic.configs.iter();
-    let count = usize::MAX;
-    mutant!(SnapshotForgetsConfigs => count = 0);
-    let configs = configs.take(count);
+    mutant!(SnapshotForgetsConfigs => configs = topic.configs[..0].iter());
     let image = Topic {
         id: topic.topic_id,
         next_producer_id: topic.next_producer_id,

@@ -92,9 +92,8 @@ impl Producers {
             return Verdict::New;
         }
         let Some(entry) = self.entries.get(&header.producer_id) else {
-            let any = false;
-            mutant!(P05AnySequenceOfUnknown => any = true);
-            return Self::in_order(header.base_sequence == 0 || any);
+            mutant!(P05AnySequenceOfUnknown => return Verdict::New);
+            return Self::in_order(header.base_sequence == 0);
         };
         let is_fenced = header.producer_epoch < entry.epoch;
         mutant!(FormerEpochTaken => is_fenced = false);
@@ -142,15 +141,16 @@ impl Producers {
         let entry = self
             .entries
             .entry(header.producer_id)
+            .and_modify(|entry| {
+                mutant!(BusyExpire => return);
+                entry.idle = None;
+            })
             .or_insert_with(|| Entry {
                 idle: None,
                 epoch: header.producer_epoch,
                 batches: Vec::new(),
                 marked: None,
             });
-        let idle = None;
-        mutant!(BusyExpire => idle = entry.idle);
-        entry.idle = idle;
         if entry.epoch != header.producer_epoch {
             entry.epoch = header.producer_epoch;
             entry.batches.clear();
@@ -162,9 +162,8 @@ impl Producers {
             });
             return;
         }
-        let remembered = REMEMBERED;
-        mutant!(P02RememberOneBatch => remembered = 1);
-        while entry.batches.len() >= remembered {
+        mutant!(P02RememberOneBatch => entry.batches.clear());
+        while entry.batches.len() >= REMEMBERED {
             entry.batches.remove(0);
         }
         entry.batches.push(Sequenced {

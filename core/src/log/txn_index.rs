@@ -73,8 +73,7 @@ pub fn txn_index(segment: SegmentId, aborted: &[Aborted]) -> (Bytes, Vec<IndexPi
     let pieces = together.enumerate().map(|(at, (part, content))| {
         let last = part[part.len() - 1];
         let first = part.iter().map(|one| one.first).min();
-        mutant!(PieceBeginsWithFirst => first = None);
-        let first = first.or(Some(part[0].first));
+        mutant!(PieceBeginsWithFirst => first = Some(part[0].first));
         IndexPiece {
             segment,
             position: (at * TOGETHER * ENTRY) as u64,

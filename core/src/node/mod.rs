@@ -108,11 +108,9 @@ impl Node {
         incarnations: Vec<Uuid>,
         limit_cap: Option<core::num::NonZeroUsize>,
     ) -> Self {
-        let has_caught_up = false;
-        mutant!(AuthorizeBeforeLoad => has_caught_up = true);
         let mut broker = Broker::default();
         broker.session.incarnations = incarnations;
-        Self {
+        let node = Self {
             config: Arc::new(config),
             limit_cap: LimitCap(limit_cap),
             boot: Arc::new(boot),
@@ -129,13 +127,15 @@ impl Node {
             reader: Reader::default(),
             remote_reads: RemoteReads::default(),
             admitted: Admitted::default(),
-            has_caught_up,
+            has_caught_up: false,
             broker,
             counters: Counters::default(),
             was_registered: false,
             is_replaced: false,
             next: VecDeque::new(),
-        }
+        };
+        mutant!(AuthorizeBeforeLoad => node = Self { has_caught_up: true, ..node });
+        node
     }
 
     /// Says that the cluster was recovered, and at which index of the metadata the data directory was last used.

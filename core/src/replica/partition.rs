@@ -298,10 +298,9 @@ impl Partition {
         self.hw = 0;
         self.was_rebuilt = true;
         mutant!(EligibleAfterRebuild => self.was_rebuilt = false);
-        let start = 0;
-        mutant!(DoomOutlivesLog => start = self.requested_log_start);
-        self.requested_log_start = start;
         self.checkpoints.on_quarantined();
+        mutant!(DoomOutlivesLog => return);
+        self.requested_log_start = 0;
     }
 
     /// True if more is written than is on stable storage, where that counts.

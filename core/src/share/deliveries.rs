@@ -390,12 +390,6 @@ impl Deliveries {
             }
             redeliveries += i64::from(entry.count > 0);
             entry.count = entry.count.saturating_add(1);
-            let locks = true;
-            mutant!(ShareLockIgnored => locks = false);
-            if locks {
-                (entry.state, entry.holder, entry.time) =
-                    (State::Acquired, holder, now.mono + policy.lock_ms);
-            }
             let delivery_count = entry.count.into();
             match acquired.last_mut() {
                 Some(run)
@@ -409,6 +403,9 @@ impl Deliveries {
                     delivery_count,
                 }),
             }
+            mutant!(ShareLockIgnored => return true);
+            (entry.state, entry.holder, entry.time) =
+                (State::Acquired, holder, now.mono + policy.lock_ms);
             true
         });
         self.redeliveries += redeliveries;
@@ -501,11 +498,23 @@ impl Deliveries {
     /// Releases all records of a session that has ended. After a first delivery they do not back off, because the member may only have
     /// been restarted.
     pub fn release_all(&mut self, holder: Holder, policy: &Policy, now: Clocks) {
-        let mut has_stopped = false;
+        mutant!(ShareReleaseStopsAtOtherMember => {
+            let mut has_stopped = false;
+            for index in Vec::from_iter(self.expiries.iter().map(|(_, index)| *index)) {
+                self.change(offsets_of(index), now, |_, entry| {
+                    let is_held = is_held(entry, holder) && !has_stopped;
+                    has_stopped |= entry.state == State::Acquired && !is_held;
+                    if is_held {
+                        retry(entry, entry.count > 1, policy, now);
+                    }
+                    is_held
+                });
+            }
+            return;
+        });
         for index in Vec::from_iter(self.expiries.iter().map(|(_, index)| *index)) {
             self.change(offsets_of(index), now, |_, entry| {
-                let is_held = is_held(entry, holder) && !has_stopped;
-            mutant!(ShareReleaseStopsAtOtherMember => has_stopped |= entry.state == State::Acquired && !is_held);
+                let is_held = is_held(entry, holder);
                 if is_held {
                     retry(entry, entry.count > 1, policy, now);
                 }

@@ -329,12 +329,9 @@ impl Checkpoints {
     pub(super) fn write(&self, folder: &Path, mut waiting: Waiting) {
         let mut work = self.work();
         if let Some(overtaken) = work.waiting.remove(folder) {
+            mutant!(OvertakenFilesStay => overtaken = Waiting { gone: Vec::new(), ..overtaken });
             waiting.waiters.extend(overtaken.waiters);
-            let inherits_deletions = true;
-            mutant!(OvertakenFilesStay => inherits_deletions = false);
-            if inherits_deletions {
-                waiting.gone.splice(0..0, overtaken.gone);
-            }
+            waiting.gone.splice(0..0, overtaken.gone);
         }
         if let Some((of, left)) = work.left.remove(folder)
             && Arc::ptr_eq(&of, &waiting.in_use.files)

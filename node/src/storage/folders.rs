@@ -338,13 +338,12 @@ async fn rename_for_deletion(
 ) -> io::Result<Option<PathBuf>> {
     let folder = data.join(name);
     let owner = owner(&folder).await?;
-    let by_name = false;
-    mutant!(RemoveByName => by_name = owner != Owner::Nobody);
+    mutant!(RemoveByName => owner = if owner == Owner::Nobody { owner } else { Owner::Topic(topic_id) });
     // A crash while the log was being created leaves a directory without an owner.
     let is_unfinished = owner == Owner::Nobody
         && disk::exists(&folder).await?
         && segment_files(&folder).await?.is_empty();
-    if owner != Owner::Topic(topic_id) && !is_unfinished && !by_name {
+    if owner != Owner::Topic(topic_id) && !is_unfinished {
         return Ok(None);
     }
     let gone = aside(data, name, DELETED);

@@ -72,11 +72,8 @@ impl Storage {
     pub(super) fn remove(&mut self, id: LogId, name: String, topic_id: Uuid) {
         self.close(id);
         self.logs.set_closed(id);
-        let cancels_checkpoints = true;
-        mutant!(LateCheckpoint => cancels_checkpoints = false);
-        if cancels_checkpoints {
-            self.checkpoints.forget(&self.opener.path(&name));
-        }
+        mutant!(LateCheckpoint => return self.opener.remove(id, name, topic_id, self.checkpoints.clone()));
+        self.checkpoints.forget(&self.opener.path(&name));
         self.opener
             .remove(id, name, topic_id, self.checkpoints.clone());
     }

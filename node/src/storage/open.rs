@@ -327,9 +327,9 @@ impl Opener {
                 let mut steps = Progress::new(completions.clone());
                 let mut on_fsync = || steps.on_step(id);
                 // Recovery invalidates the log's journal entries, and relies on the segments up to the checkpoint.
-                let syncs_segments = true;
-                mutant!(TruncationSkipsSegmentSync => syncs_segments = false);
-                if syncs_segments && !is_quarantined.load(Ordering::Relaxed) {
+                let needs_fsync = !is_quarantined.load(Ordering::Relaxed);
+                mutant!(TruncationSkipsSegmentSync => needs_fsync = false);
+                if needs_fsync {
                     files.sync(Fsync::Pooled, &mut on_fsync).await?;
                 }
                 if let Some(topic_id) = quarantine {

@@ -201,12 +201,9 @@ impl Ranges {
             let len = u32::try_from(range.len()).unwrap_or(u32::MAX);
             left_of_log =
                 (len > 0 && range.end == plan.bound).then(|| max_bytes.saturating_sub(len));
-            let shares_limit = true;
-            mutant!(MaxBytesForEach => shares_limit = false);
-            if shares_limit {
-                left = left.saturating_sub(len);
-            }
             nothing_yet &= range.is_empty();
+            mutant!(MaxBytesForEach => continue);
+            left = left.saturating_sub(len);
         }
         Ok(extents)
     }
@@ -220,11 +217,9 @@ async fn find(
     file: &OpenSegment,
 ) -> io::Result<Option<Extent>> {
     // An answer tells its length first: bytes that turn out to be missing end the connection.
-    let checks_length = true;
-    mutant!(PromiseWhatIsGone => checks_length = false);
-    if checks_length {
-        plan.bound = plan.bound.min(file.len()?);
-    }
+    let file_len = file.len()?;
+    mutant!(PromiseWhatIsGone => file_len = u64::MAX);
+    plan.bound = plan.bound.min(file_len);
     if plan.jump > plan.bound {
         plan.jump = 0;
     }

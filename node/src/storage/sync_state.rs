@@ -177,16 +177,21 @@ impl SyncState {
 }
 
 pub(super) async fn sync_file(file: File, how: Fsync) -> io::Result<()> {
-    loop {
-        let synced = match how {
-            Fsync::Pooled => file.sync().await,
-            Fsync::Blocking => file.sync_blocking().await,
-        };
-        let is_final = true;
-        mutant!(L09RetryFailedSync => is_final = synced.is_ok());
-        if is_final {
-            // Without its errno, an ENOSPC does not count as a shortage that passes.
-            return synced.map_err(|error| io::Error::new(error.kind(), error.to_string()));
+    let synced = match how {
+        Fsync::Pooled => file.sync().await,
+        Fsync::Blocking => file.sync_blocking().await,
+    };
+    mutant!(L09RetryFailedSync => if synced.is_err() {
+        loop {
+            let retried = match how {
+                Fsync::Pooled => file.sync().await,
+                Fsync::Blocking => file.sync_blocking().await,
+            };
+            if retried.is_ok() {
+                return Ok(());
+            }
         }
-    }
+    });
+    // Without its errno, an ENOSPC does not count as a shortage that passes.
+    synced.map_err(|error| io::Error::new(error.kind(), error.to_string()))
 }

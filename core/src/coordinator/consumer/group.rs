@@ -14,7 +14,6 @@ use crate::coordinator::modern::{MemberInfo, Members, replace};
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
 use crate::mutant;
-use crate::mutant::Mutant;
 use crate::notice::GroupState;
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
@@ -242,7 +241,9 @@ impl ConsumerGroup {
                 .or_else(|| own.revoking.get(&one))
                 .copied()
         };
-        self.fence_commit(by, version, partitions.map(since))
+        let checked = self.fence_commit(by, version, partitions.map(since));
+        mutant!(ConsumerCommitOfAnyEpoch => if matches!(checked, Err(ErrorCode::StaleMemberEpoch | ErrorCode::IllegalGeneration)) { return Ok(()) });
+        checked
     }
 
     /// Applies a change, and returns the change that undoes it.
@@ -300,8 +301,6 @@ impl ConsumerGroup {
 }
 
 impl Members for ConsumerGroup {
-    const UNFENCED_COMMIT: Mutant = Mutant::ConsumerCommitOfAnyEpoch;
-
     fn name(&self) -> &Str {
         &self.name
     }

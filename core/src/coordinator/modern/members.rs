@@ -5,8 +5,6 @@ use core::time::Duration;
 use crate::coordinator::{Committer, Effects, MemberState};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
-use crate::mutant;
-use crate::mutant::Mutant;
 use crate::time::TimerId;
 use crate::wire::Str;
 
@@ -31,9 +29,6 @@ pub(crate) struct MemberInfo<'a> {
 
 /// The members of a group.
 pub(crate) trait Members {
-    /// The mutant that accepts a commit of any epoch.
-    const UNFENCED_COMMIT: Mutant;
-
     fn name(&self) -> &Str;
 
     fn member_ids(&self) -> impl Iterator<Item = &Str>;
@@ -83,7 +78,6 @@ pub(crate) trait Members {
         let is_current = epoch == member.epoch
             || epoch < member.epoch
                 && owned_since.all(|since| since.is_some_and(|since| since <= epoch));
-        mutant!(const Self::UNFENCED_COMMIT => is_current = true);
         if is_current {
             Ok(())
         } else if by.in_transaction && version < TXN_COMMIT_KNOWS_STALE {

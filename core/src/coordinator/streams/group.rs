@@ -12,7 +12,7 @@ use crate::coordinator::modern::{MemberInfo, Members, replace};
 use crate::coordinator::{Committer, MemberState};
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
-use crate::mutant::Mutant;
+use crate::mutant;
 use crate::notice::GroupState;
 use crate::time::Wall;
 use crate::wire::Str;
@@ -234,7 +234,9 @@ impl StreamsGroup {
             let reader = self.stored.topology.as_ref()?.reader(topic)?;
             (self.assignment(by.member)).active_since(&(reader.clone(), partition))
         };
-        self.fence_commit(by, version, partitions.map(since))
+        let checked = self.fence_commit(by, version, partitions.map(since));
+        mutant!(StreamsCommitOfAnyEpoch => if matches!(checked, Err(ErrorCode::StaleMemberEpoch | ErrorCode::IllegalGeneration)) { return Ok(()) });
+        checked
     }
 
     /// Applies a change, and returns the change that undoes it.
@@ -273,8 +275,6 @@ impl StreamsGroup {
 }
 
 impl Members for StreamsGroup {
-    const UNFENCED_COMMIT: Mutant = Mutant::StreamsCommitOfAnyEpoch;
-
     fn name(&self) -> &Str {
         &self.name
     }

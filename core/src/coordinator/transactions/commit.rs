@@ -118,11 +118,13 @@ impl Transactions {
 impl Transaction {
     /// Aborts the transaction with the next epoch, so that partitions reject its producer's late batches (KAFKA-5231).
     pub(super) fn fence(&mut self, id: &Str, fx: &mut Effects) {
-        let bumps = true;
-        mutant!(T04AbortInSameEpoch => bumps = false);
-        self.bump_epoch(bumps);
         probe!(TransactionFenced);
-        self.prepare(id, false, bumps, fx);
+        mutant!(T04AbortInSameEpoch => {
+            self.before = Some(self.epoch);
+            return self.prepare(id, false, false, fx);
+        });
+        self.bump_epoch();
+        self.prepare(id, false, true, fx);
     }
 
     /// Ends the transaction with the next epoch, so that none of its late requests can be taken for part of the next transaction.
@@ -136,17 +138,20 @@ impl Transaction {
         if self.epoch >= LAST_EPOCH {
             self.next = Some(new_producer_id().ok_or(NO_ID)?);
         }
-        let bumps = true;
-        mutant!(T02SameEpoch => bumps = false);
-        self.bump_epoch(bumps);
-        self.prepare(id, commit, bumps, fx);
+        mutant!(T02SameEpoch => {
+            self.before = Some(self.epoch);
+            self.prepare(id, commit, false, fx);
+            return Ok(self.goes_on_as());
+        });
+        self.bump_epoch();
+        self.prepare(id, commit, true, fx);
         Ok(self.goes_on_as())
     }
 
     /// Keeps the previous epoch, so that its producer can recover unless another has taken the transactional id (KIP-588).
-    fn bump_epoch(&mut self, bumps: bool) {
+    fn bump_epoch(&mut self) {
         self.before = Some(self.epoch);
-        self.epoch = self.epoch.saturating_add(bumps.into());
+        self.epoch = self.epoch.saturating_add(1);
     }
 
     /// Takes the offset of the record with the present state. A bumped epoch already tells a commit from the producer's others.

@@ -91,14 +91,13 @@ pub(in crate::handlers) fn fetch(
         request.max_wait_ms = 0;
         return Verdict::DenyPartitions;
     }
-    if !request
+    let may_read_all = request
         .topics
         .iter()
-        .all(|topic| guard.check_topic(Read, by_id, &topic.topic, topic.topic_id))
-    {
+        .all(|topic| guard.check_topic(Read, by_id, &topic.topic, topic.topic_id));
+    mutant!(WaitingFetchUnchecked => if may_read_all { return Verdict::Allow });
+    if !may_read_all {
         request.max_wait_ms = 0;
-    } else {
-        mutant!(WaitingFetchUnchecked => return Verdict::Allow);
     }
     Verdict::Restrict(None)
 }

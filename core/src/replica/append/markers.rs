@@ -86,12 +86,10 @@ impl Appender<'_> {
         let Some((_, log)) = partition.serving() else {
             return;
         };
-        let aborts = true;
-        mutant!(PromotionLeavesTransactionsOpen => aborts = false);
         let copied = log
             .transactions
             .open()
-            .filter(|(id, _)| aborts && *id >= COPIED_PRODUCER);
+            .filter(|(id, _)| *id >= COPIED_PRODUCER);
         // The known epochs fence neither a producer nor a coordinator.
         let batch = |(id, committed)| {
             let coordinator_epoch = log
@@ -108,6 +106,7 @@ impl Appender<'_> {
             .map(|(id, _)| (id, false))
             .chain(log.transactions.outcomes().unmarked());
         let markers = Vec::from_iter(orphaned.map(batch));
+        mutant!(PromotionLeavesTransactionsOpen => markers = log.transactions.outcomes().unmarked().map(batch).collect());
         if markers.is_empty()
             || turn.is_stopping()
             || !partition.takes_urgent()

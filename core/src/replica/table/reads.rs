@@ -154,9 +154,8 @@ impl ReplicaTable {
 
 /// Returns the index entry before a time, in the first segment that has that time or a later one.
 fn near_time(log: &Log, timestamp: i64) -> Option<Offset> {
-    let first = 0;
-    mutant!(TimeInLaterSegment => first = 1);
-    let mut segments = log.segments.iter().skip(first);
+    let mut segments = log.segments.iter();
+    mutant!(TimeInLaterSegment => segments.next());
     let entry = segments.find_map(|segment| segment.near_timestamp(timestamp))?;
     Some(entry.offset.max(log.start()))
 }

@@ -230,11 +230,10 @@ impl Tiering {
         {
             return;
         }
-        let verifies = true;
-        mutant!(DroppedObjectsUnchecked => verifies = false);
-        let comparison = partition.next_comparison(image).filter(|_| verifies);
-        let local =
-            (partition.log().filter(|_| verifies)).map_or(0..0, |log| log.start()..log.end());
+        let comparison = partition.next_comparison(image);
+        mutant!(DroppedObjectsUnchecked => comparison = None);
+        let local = partition.log().map_or(0..0, |log| log.start()..log.end());
+        mutant!(DroppedObjectsUnchecked => local = 0..0);
         let Some((tier, remote)) = partition
             .tier
             .as_mut()

@@ -76,9 +76,8 @@ impl Unreplayed {
             Ok(false) => state.missing.insert(directory.to_path_buf()),
             Err(_) => {
                 probe!(JournalReplayFailed);
-                let is_kept = true;
-                mutant!(FailedReplayForgotten => is_kept = false);
-                is_kept
+                mutant!(FailedReplayForgotten => return found.map(drop));
+                true
             }
         };
         if is_kept {
