@@ -48,6 +48,7 @@ mod removal;
 mod reservation;
 mod resync;
 mod rollback;
+mod rolling;
 mod scrub;
 mod start_file;
 mod sync_state;

@@ -16,7 +16,7 @@ use highwater_core::{Fault, Offset, SegmentId, TXN_INDEX};
 use super::checkpoint::{FILE as CHECKPOINT, read_mark, remove_mark};
 use super::journal::JournalId;
 use super::parallel::in_parallel;
-use super::{compact, offset_index, replace, rollback, start_file};
+use super::{compact, offset_index, replace, rollback, rolling, start_file};
 use crate::io::disk::{self, File, Open};
 use crate::io::{entropy, task};
 
@@ -107,7 +107,7 @@ pub(super) async fn recover(
     let mut unstored_loss = None;
     if cut.is_none() {
         let last_base = files.iter().map(|file| file.id.base).max().unwrap_or(0);
-        let kept = take_later_segments(&mut files, &recovered);
+        let kept = take_later_segments(&mut files, &recovered, &entries);
         if !kept.is_empty() {
             let stored = rollback::on_gap(&folder, end, last_base).await;
             unstored_loss = stored.err().map(Box::new);
@@ -129,11 +129,15 @@ pub(super) async fn recover(
 
 /// Takes the segments that may have records beyond a gap after the log's end, so that [`settle`] does not delete them.
 ///
-/// A power loss leaves such a gap if the end of one segment was lost and the next one reached the disk, so the log must open.
-/// But segments that Kafka compacted look the same, and so does a backup that was copied over a later log. Those may be a user's only copy.
-fn take_later_segments(files: &mut Vec<SegmentFile>, recovered: &Recovered) -> Vec<SegmentFile> {
+/// Segments that Kafka compacted have such gaps, and so has a backup that was copied over a later log. Those may be a user's only copy.
+/// The gap of a power loss has only [marked](rolling) segments after it.
+fn take_later_segments(
+    files: &mut Vec<SegmentFile>,
+    recovered: &Recovered,
+    entries: &[disk::Entry],
+) -> Vec<SegmentFile> {
     let end = recovered.segments.end();
-    if files.iter().all(|file| file.id.base <= end) {
+    if (files.iter()).all(|file| file.id.base <= end || rolling::is_marked(entries, file.id.base)) {
         return Vec::new();
     }
     let named = BTreeSet::from_iter(recovered.segments.iter().map(Segment::id));
@@ -153,7 +157,7 @@ async fn quarantine_segments(folder: &Path, files: &[SegmentFile], end: Offset) 
             event = "segment_behind_gap",
             file = %kept.display(),
             end,
-            "segment follows a gap in the offsets, and was renamed; if a power loss caused the gap, delete the file"
+            "segment follows a gap in the offsets, and was renamed"
         );
     }
     Ok(())
@@ -214,7 +218,7 @@ async fn remove_strays(folder: &Path, recovered: &Recovered) -> io::Result<()> {
             name.ends_with(compact::UNFINISHED) || of_segment && name.ends_with(".new");
         let is_journal_id = JournalId::is_file_name(&name);
         mutant!(JournalIdOutlivesRecovery => is_journal_id = false);
-        if !dir && (stale || unfinished || is_journal_id) {
+        if !dir && (stale || unfinished || is_journal_id || rolling::is_file_name(&name)) {
             disk::remove_file(&folder.join(name)).await?;
         }
     }

@@ -100,7 +100,7 @@ pub(super) async fn check(
 }
 
 /// Reports a segment that begins at `next`, beyond the log's end. A backup may have been copied over the data directory, with its commit
-/// points. A power loss just after a segment was rolled looks the same. Returns the loss if it could not be stored.
+/// points. Returns the loss if it could not be stored.
 pub(super) async fn on_gap(directory: &Path, end: Offset, next: Offset) -> Result<(), Finding> {
     let (data, name) = split(directory).expect("a log's directory is named after its partition");
     report(data, name, Cause::SegmentGap, end, next).await

@@ -153,6 +153,8 @@ pub(super) struct Write {
     in_use: InUse,
     /// The journal can commit it.
     is_small: bool,
+    /// Its acknowledgement waits for an fsync, so a power loss before it can leave a gap, but lose nothing.
+    awaits_fsync: bool,
     descriptors: DescriptorBudget,
     allocation: Option<Allocation>,
     _space: Reservation,
@@ -166,6 +168,9 @@ impl Write {
         let file = if first.position == 0 && self.file.get().is_none() {
             let _naming = files.naming().await;
             Box::pin(release_allocation(files)).await;
+            if self.awaits_fsync {
+                Box::pin(files.rolling.mark(&files.directory, first.segment.base)).await;
+            }
             Box::pin(self.file.create()).await?.file()
         } else {
             self.file.open().await?.file()
@@ -374,6 +379,7 @@ impl Storage {
             file: self.files.get((id, segment), log),
             in_use: log.files.hold(),
             is_small,
+            awaits_fsync: self.options.flush == FlushPolicy::Sync,
             descriptors: descriptors.clone(),
             _space: space,
         })

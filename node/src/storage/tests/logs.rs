@@ -59,6 +59,37 @@ fn a_segment_behind_a_gap_is_renamed_and_not_deleted() {
 }
 
 #[test]
+fn the_gap_of_a_power_loss_after_a_roll_is_an_incomplete_write() {
+    for is_committed in [false, true] {
+        process::run(async move {
+            let (data, mut owner) = Owner::begin().await;
+            owner.store().await;
+            let (folder, end) = (data.join(FOLDER), owner.log.end());
+            drop(owner);
+            let rolling = crate::storage::rolling::Rolling::default();
+            rolling.mark(&folder, end + 5).await;
+            let bytes = batch(&[NewRecord::default()], Producer::NONE).placed(end + 5, 0);
+            replace(&folder.join(SegmentId::new(end + 5).to_string()), &bytes)
+                .await
+                .unwrap();
+            rolling
+                .on_commit_point(&folder, end + 4 + i64::from(is_committed))
+                .await;
+            assert_eq!(recovered(&data).await.unwrap().segments.end(), end);
+            let names = super::rig::names(&folder).await;
+            let has = |prefix| names.iter().any(|name| name.starts_with(prefix));
+            let report = data.join(format!("{FOLDER}-rolled-back"));
+            assert_eq!(
+                [has("gap."), disk::exists(&report).await.unwrap()],
+                [is_committed; 2]
+            );
+            assert!(!has("highwater.rolling"));
+            disk::remove_dir_all(&data).await.unwrap();
+        });
+    }
+}
+
+#[test]
 fn later_segments_survive_a_backup_that_was_copied_over_them() {
     process::run(async {
         let (data, mut owner) = Owner::begin().await;
