@@ -60,7 +60,10 @@ pub(super) async fn find(
                 let is_possible = compared <= MAX_COMPARED
                     && (can_read_objects || copy.committed.iter().all(|it| !it.is_remote));
                 let has_all = match Led::of(copy, seen).filter(|_| is_possible) {
-                    Some(led) => led.has_all(client, &copy.committed).await,
+                    Some(led) => {
+                        led.has_all(client, &copy.committed, is_prefix_of_partition(copy))
+                            .await
+                    }
                     None => None,
                 };
                 is_complete &= has_all.is_some();
@@ -112,7 +115,7 @@ pub async fn redundancy(
         .offsets(led.topic, &[led.partition], When::Start)
         .await;
     let start = start.ok().and_then(|it| it.get(&led.partition).copied());
-    let start = match (start, led.has_all(client, &copy.last).await) {
+    let start = match (start, led.has_all(client, &copy.last, false).await) {
         (_, Some(false)) => {
             return Redundancy::Needed("the partition lacks its last records".into());
         }
@@ -184,10 +187,15 @@ impl<'a> Led<'a> {
     }
 
     /// Returns `None` after a failure, unless a record is known to be missing.
-    async fn has_all(&self, client: &mut Client, records: &[ExpectedRecord]) -> Option<bool> {
+    async fn has_all(
+        &self,
+        client: &mut Client,
+        records: &[ExpectedRecord],
+        accepts_compacted: bool,
+    ) -> Option<bool> {
         let mut has_all = Some(true);
         for record in records {
-            match self.has(client, record).await {
+            match self.has(client, record, accepts_compacted).await {
                 Some(false) => return Some(false),
                 has_it => has_all = has_all.and(has_it),
             }
@@ -196,7 +204,14 @@ impl<'a> Led<'a> {
     }
 
     /// Returns true if the leader has the record, or has deleted its offset. Returns `None` after a failure.
-    async fn has(&self, client: &mut Client, record: &ExpectedRecord) -> Option<bool> {
+    ///
+    /// With `accepts_compacted`, a record that compaction has removed from the object store counts as deleted, even if its epoch is gone too.
+    async fn has(
+        &self,
+        client: &mut Client,
+        record: &ExpectedRecord,
+        accepts_compacted: bool,
+    ) -> Option<bool> {
         // A leader knows only the epochs of its local log.
         if record.is_remote {
             let read = client.fetch_partition(
@@ -207,7 +222,13 @@ impl<'a> Led<'a> {
             );
             let first = Header::parse(&read.await.ok()??.batches)?;
             // If compaction has removed the record, only a later one of the same epoch shows that the leader has had it.
-            return Some(first.leader_epoch == record.leader_epoch && may_be(record, &first));
+            let is_compacted =
+                first.base_offset > record.offset && first.leader_epoch > record.leader_epoch;
+            return Some(
+                first.leader_epoch == record.leader_epoch && may_be(record, &first)
+                    || is_same(record, &first)
+                    || is_compacted && accepts_compacted,
+            );
         }
         // Without the record's epoch, only the end of the leader's log can be compared.
         let is_known = record.leader_epoch >= 0;
@@ -235,12 +256,20 @@ impl<'a> Led<'a> {
             (!is_known || end.leader_epoch == record.leader_epoch)
                 && end.end_offset > record.offset,
         )?;
-        if !has_offset || record.crc < 0 {
+        if record.crc < 0 {
             return Some(has_offset);
         }
         let read =
             client.fetch_partition((self.topic, self.partition), record.offset, 1, READ_TIMEOUT);
         match read.await {
+            // No checksum covers a leader epoch, so the copy's may be corrupt.
+            read if !has_offset => {
+                let first = read
+                    .ok()
+                    .flatten()
+                    .and_then(|it| Header::parse(&it.batches));
+                Some(first.is_some_and(|it| is_same(record, &it)))
+            }
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) => Some(true),
             read => Some(may_be(record, &Header::parse(&read.ok()??.batches)?)),
         }
@@ -252,5 +281,9 @@ fn may_be(record: &ExpectedRecord, batch: &Header) -> bool {
     record.crc < 0
         || batch.may_be_compacted()
         || batch.base_offset > record.offset
-        || (batch.last_offset(), i64::from(batch.crc)) == (record.offset, record.crc)
+        || is_same(record, batch)
+}
+
+fn is_same(record: &ExpectedRecord, batch: &Header) -> bool {
+    (batch.last_offset(), i64::from(batch.crc)) == (record.offset, record.crc)
 }
