@@ -6,8 +6,8 @@ trial     40 mutants, to judge one change of the search (the default)
 working   the others that may be studied
 held-out  a random third. Only its score is shown, unless you add --reveal, so that no change is aimed at its misses.
 
-Each mutant gets a search of its own, from a random seed. The seed that catches it must pass without it.
-The CPU time to each catch goes to stdout.
+Each mutant first gets a brief search of its own, from a random seed. Those that survive it share the rest of their time, six to a search.
+A catch counts only if its seed fails with that mutant alone, and passes without it. The CPU time to each catch goes to stdout.
 """
 import argparse
 import concurrent.futures
@@ -26,6 +26,10 @@ from support.run import ROOT, Failed, lane, say
 MARKS = ROOT / "ci" / "marks.tsv"
 SETS = ("trial", "working", "held-out")
 CPU_SECONDS = 60
+ALONE_SECONDS = 3
+SHARERS = 6
+# A mutant that hangs a seed would use up the time of the others.
+ENVIRONMENT = {"RUST_BACKTRACE": "0", "HIGHWATER_TIMEOUT_SECONDS": "10"}
 CAUGHT = re.compile(r"^mutant \S+: caught by (.*) in \d+ seeds$", re.M)
 REPLAY = re.compile(r"^sim: replay it with: ci/lane sim (.*) --mutant \S+$", re.M)
 
@@ -36,25 +40,57 @@ class Catch(NamedTuple):
     replay: str
 
 
-def search(binary: pathlib.Path, mutant: str) -> Catch | None:
-    command = [str(binary), "--fresh", "--minutes", "30", "--jobs", "1", "--mutant", mutant]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          errors="replace", env=os.environ | {"RUST_BACKTRACE": "0"}) as process:
-        resource.prlimit(process.pid, resource.RLIMIT_CORE, (0, 0))
-        resource.prlimit(process.pid, resource.RLIMIT_CPU, (CPU_SECONDS, CPU_SECONDS + 5))
-        output = process.stdout.read() if process.stdout else ""
-        # Only this call reports the CPU time of one child among several.
-        _, status, usage = os.wait4(process.pid, 0)
-        process.returncode = os.waitstatus_to_exitcode(status)
-    cpu_seconds = usage.ru_utime + usage.ru_stime
-    caught, replay = CAUGHT.search(output), REPLAY.search(output)
-    if not (caught and replay):
-        if process.returncode != -signal.SIGXCPU:
-            raise Failed(f"the search for {mutant} ended early, with exit code {process.returncode}:\n{output[-2000:]}")
-        return None
-    if subprocess.run([binary, *replay[1].split()], stdin=subprocess.DEVNULL, capture_output=True).returncode:
-        raise Failed(f"`ci/lane sim {replay[1]}` fails without a mutant")
-    return Catch(cpu_seconds, caught[1], replay[1])
+class Scorer:
+    def __init__(self, binary: pathlib.Path) -> None:
+        self.binary = binary
+        self.catches: dict[str, Catch] = {}
+        # The CPU seconds that each mutant has been searched for.
+        self.spent: dict[str, float] = {}
+        self.failing_controls: list[str] = []
+
+    def simulate(self, arguments: list[str], cpu_seconds: int = CPU_SECONDS) -> tuple[int, str, float]:
+        """Returns the exit code, the output and the CPU time."""
+        with subprocess.Popen([str(self.binary), *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, errors="replace", env=os.environ | ENVIRONMENT) as process:
+            resource.prlimit(process.pid, resource.RLIMIT_CORE, (0, 0))
+            resource.prlimit(process.pid, resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds + 5))
+            output = process.stdout.read() if process.stdout else ""
+            # Only this call reports the CPU time of one child among several.
+            _, status, usage = os.wait4(process.pid, 0)
+            process.returncode = os.waitstatus_to_exitcode(status)
+        return process.returncode, output, usage.ru_utime + usage.ru_stime
+
+    def search(self, mutants: list[str], limit: int) -> None:
+        """Searches with all of `mutants` enabled, until each is caught or has had `limit` seconds."""
+        while mutants and (left := int(limit - max(self.spent.get(it, 0) for it in mutants))) > 0:
+            code, output, took = self.simulate(["--fresh", "--minutes", "30", "--jobs", "1", "--mutant", ",".join(mutants)], left)
+            self.spent |= {it: self.spent.get(it, 0) + took for it in mutants}
+            if not (replay := REPLAY.search(output)):
+                if code != -signal.SIGXCPU:
+                    raise Failed(f"the search for {', '.join(mutants)} ended early, with exit code {code}:\n{output[-2000:]}")
+                return
+            if self.simulate(replay[1].split())[0]:
+                self.failing_controls.append(replay[1])
+                continue
+            for mutant in mutants:
+                alone = output if len(mutants) == 1 else self.simulate([*replay[1].split(), "--mutant", mutant])[1]
+                if caught := CAUGHT.search(alone):
+                    self.catches[mutant] = Catch(self.spent[mutant], caught[1], replay[1])
+            survivors = [it for it in mutants if it not in self.catches]
+            if survivors == mutants:
+                # They have changed each other's runs, so each half continues by itself.
+                self.search(mutants[1::2], limit)
+                survivors = mutants[::2]
+            mutants = survivors
+
+    def run(self, mutants: list[str]) -> None:
+        with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+            list(pool.map(lambda mutant: self.search([mutant], ALONE_SECONDS), mutants))
+            left = [it for it in mutants if it not in self.catches]
+            # Neighbours in the list change the same code.
+            count = -(-len(left) // SHARERS)
+            for done, _ in enumerate(pool.map(lambda at: self.search(left[at::count], CPU_SECONDS), range(count)), 1):
+                say(f"score: {done} of {count} shared searches have ended")
 
 
 def score(binary: pathlib.Path, sets: list[str], reveals: bool) -> dict[str, object]:
@@ -62,19 +98,17 @@ def score(binary: pathlib.Path, sets: list[str], reveals: bool) -> dict[str, obj
         marks = list(csv.DictReader(file, delimiter="\t"))
     # An inherited mutant would be enabled in the control runs.
     os.environ.pop("HIGHWATER_MUTANT", None)
+    scorer = Scorer(binary)
     figures: dict[str, object] = {}
     for name in sets:
-        mutants, caught = [row["mutant"] for row in marks if row["set"] == name], 0
-        with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-            catches = pool.map(lambda mutant: search(binary, mutant), mutants)
-            for done, (mutant, catch) in enumerate(zip(mutants, catches, strict=True), 1):
-                caught += catch is not None
-                if name != "held-out" or reveals:
-                    result = f"{catch.cpu_seconds:.1f} s\t{catch.check}\t{catch.replay}" if catch else "missed"
-                    print(f"{mutant}\t{result}", flush=True)
-                else:
-                    say(f"{name}: searched for {done} of {len(mutants)} mutants")
-        figures[name] = f"{caught}/{len(mutants)}"
+        mutants = [row["mutant"] for row in marks if row["set"] == name]
+        scorer.run(mutants)
+        for mutant in mutants if name != "held-out" or reveals else []:
+            catch = scorer.catches.get(mutant)
+            print(mutant, f"{catch.cpu_seconds:.1f} s\t{catch.check}\t{catch.replay}" if catch else "missed", sep="\t", flush=True)
+        figures[name] = f"{sum(it in scorer.catches for it in mutants)}/{len(mutants)}"
+    if scorer.failing_controls:
+        raise Failed(f"the score is {figures}, but these seeds fail without a mutant:\n  " + "\n  ".join(scorer.failing_controls))
     return figures
 
 

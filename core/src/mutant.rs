@@ -1,4 +1,4 @@
-//! Known bugs that a test can enable, to show that the checks can fail. A process enables at most one, with `select_named` or with the
+//! Known bugs that a test can enable, to show that the checks can fail. A process enables them with `select_named` or with the
 //! variable `HIGHWATER_MUTANT`.
 //!
 //! Only debug builds of Highwater's own workspace contain them, and builds with `--cfg mutant`. A project that depends on this crate
@@ -741,49 +741,56 @@ pub const COMPILED_IN: bool = cfg!(any(mutant, all(highwater_workspace, debug_as
 #[cfg(any(mutant, debug_assertions))]
 pub use chosen::{names, select_named};
 
-/// Which mutant is alive.
+/// Which mutants are enabled.
 #[cfg(any(mutant, debug_assertions))]
 mod chosen {
     extern crate std;
 
-    use core::sync::atomic::{AtomicU32, Ordering};
+    use core::sync::atomic::{AtomicU8, Ordering};
+    use std::vec::Vec;
 
     use super::Mutant;
 
-    /// Nobody has chosen yet.
-    const OPEN: u32 = u32::MAX;
+    const UNDECIDED: u8 = 0;
+    const OFF: u8 = 1;
+    const ON: u8 = 2;
 
-    static SELECTED: AtomicU32 = AtomicU32::new(OPEN);
+    /// By the number of each mutant.
+    static STATES: [AtomicU8; 4096] = [const { AtomicU8::new(UNDECIDED) }; 4096];
 
     /// Returns the name of every mutant.
     pub fn names() -> impl Iterator<Item = std::string::String> {
         Mutant::ALL.iter().map(|mutant| std::format!("{mutant:?}"))
     }
 
-    /// Enables the mutant of this name. Returns `None` if there is none.
+    /// Enables the mutants in a comma-separated list, and no others. Returns `None` if a name is unknown.
     ///
     /// # Panics
     /// If the build has no mutants ([`COMPILED_IN`](super::COMPILED_IN)).
-    pub fn select_named(name: &str) -> Option<()> {
-        let at = names().position(|other| other == name)?;
-        select_number(Mutant::ALL[at] as u32);
+    pub fn select_named(list: &str) -> Option<()> {
+        let find = |name| Some(Mutant::ALL[names().position(|other| other == name)?]);
+        select(&list.split(',').map(find).collect::<Option<Vec<_>>>()?);
         Some(())
     }
 
-    fn select_number(number: u32) {
+    fn select(mutants: &[Mutant]) {
         assert!(
-            super::COMPILED_IN || number == 0,
+            super::COMPILED_IN || mutants.is_empty(),
             "this build has no mutants: compile it with `--cfg mutant`"
         );
-
-        SELECTED.store(number, Ordering::Relaxed);
+        for mutant in Mutant::ALL {
+            let state = if mutants.contains(mutant) { ON } else { OFF };
+            STATES[*mutant as usize].store(state, Ordering::Relaxed);
+        }
     }
 
     #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
     #[inline(always)]
     pub(super) fn is(mutant: u32) -> bool {
-        let selected = SELECTED.load(Ordering::Relaxed);
-        selected == mutant || (selected == OPEN && is_in_environment(mutant))
+        match STATES[mutant as usize].load(Ordering::Relaxed) {
+            UNDECIDED => is_in_environment(mutant),
+            state => state == ON,
+        }
     }
 
     #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
@@ -791,7 +798,7 @@ mod chosen {
     fn is_in_environment(mutant: u32) -> bool {
         match std::env::var("HIGHWATER_MUTANT") {
             Ok(name) => select_named(&name).expect("a mutant's name"),
-            Err(_) => select_number(0),
+            Err(_) => select(&[]),
         }
         is(mutant)
     }
@@ -813,12 +820,8 @@ pub fn is(mutant: Mutant) -> bool {
 ///
 /// - `mutant!(Name => variable = wrong)` shadows an immutable variable.
 /// - `mutant!(Name => statement)` runs a statement, such as `return`.
-/// - `mutant!(const expression => variable = wrong)` is for generic code, where a constant names the mutant.
 #[macro_export]
 macro_rules! mutant {
-    (const $mutant:expr => $variable:ident = $wrong:expr) => {
-        let $variable = if $crate::mutant::is($mutant) { $wrong } else { $variable };
-    };
     ($($name:ident)|+ => $variable:ident = $wrong:expr) => {
         let $variable = if $($crate::mutant::is($crate::mutant::Mutant::$name))||+ {
             $wrong
