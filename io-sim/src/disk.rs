@@ -298,8 +298,11 @@ async fn sync_wait(machine: &Shared) -> bool {
         return true;
     }
     let wait_ms = entropy::within(&machine::lock(machine).knobs.sync_ms);
+    let is_held = std::mem::take(&mut machine::lock(machine).holds_next_sync);
     madsim::time::sleep(Duration::from_millis(wait_ms)).await;
-    while machine::lock(machine).knobs.hung_syncs {
+    while machine::lock(machine).knobs.hung_syncs
+        || is_held && crate::clock::mono() < machine::lock(machine).syncs_held_until
+    {
         madsim::time::sleep(HUNG_LOOK).await;
     }
     let mut machine = machine::lock(machine);

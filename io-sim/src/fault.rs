@@ -20,7 +20,7 @@ use madsim::task::NodeId;
 use crate::disk::tree;
 use crate::net::Fuse;
 use crate::shadow::{self, Change};
-use crate::{clock, entropy, machine, named};
+use crate::{clock, machine, named};
 
 /// How a node's disk behaves. Rates are per million operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -326,19 +326,40 @@ pub fn reset(node: NodeId, peer: IpAddr) -> usize {
     live.map(|fuse| fuse.blow()).count()
 }
 
-/// Delays one random connection between the node and `peer`: neither end receives anything for `time`, and then everything.
-/// Other connections are not affected, so later messages overtake the delayed ones.
-pub fn delay_connection(node: NodeId, peer: IpAddr, time: Duration) {
-    let fuses = machine::lock(&machine::of(node)).fuses.clone();
-    let to_peer = fuses.iter().filter(|(of, _)| *of == peer);
-    let live = Vec::from_iter(to_peer.filter_map(|(_, fuse)| fuse.upgrade()));
-    if !live.is_empty() {
-        live[entropy::u64() as usize % live.len()].delay(clock::mono() + time);
-    }
+/// What happens to one message.
+#[derive(Clone, Copy, Debug)]
+pub enum MessageFault {
+    /// Its connection delivers nothing for this long, and then everything. Messages on other connections overtake it.
+    Hold(Duration),
+    /// Its connection is reset before it arrives.
+    Drop,
 }
 
-/// Ends the delay of every connection of the node.
+/// Applies a fault to the next message that the node sends, on any connection.
+pub fn intercept_next_message(node: NodeId, fault: MessageFault) {
+    machine::lock(&machine::of(node)).planned_message = Some(fault);
+}
+
+/// Keeps the node's next fsync from completing until `time` has passed. Later ones overtake it.
+pub fn hold_next_sync(node: NodeId, time: Duration) {
+    let machine = machine::of(node);
+    let mut machine = machine::lock(&machine);
+    (machine.holds_next_sync, machine.syncs_held_until) = (true, clock::mono() + time);
+}
+
+/// Returns true if the node has closed a connection whose peer may still read what the node has sent.
+pub fn has_abandoned_connection(node: NodeId) -> bool {
+    let fuses = machine::lock(&machine::of(node)).fuses.clone();
+    (fuses.iter().filter_map(|(_, fuse)| fuse.upgrade())).any(|fuse| fuse.is_abandoned())
+}
+
+/// Releases the node's held messages and fsyncs, and cancels the faults that wait for its next operation.
 pub fn end_delays(node: NodeId) {
+    let shared = machine::of(node);
+    let mut machine = machine::lock(&shared);
+    (machine.planned_message, machine.planned_error) = (None, None);
+    machine.syncs_held_until = Duration::ZERO;
+    drop(machine);
     let fuses = machine::lock(&machine::of(node)).fuses.clone();
     for fuse in fuses.iter().filter_map(|(_, fuse)| fuse.upgrade()) {
         fuse.delay(Duration::ZERO);

@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 
 use crate::disk::tree::Tree;
 use crate::entropy::Stream;
-use crate::fault::{DiskCounts, DiskError, DiskKnobs};
+use crate::fault::{DiskCounts, DiskError, DiskKnobs, MessageFault};
 use crate::net::{Fuse, Life};
 
 /// One node's machine.
@@ -32,6 +32,12 @@ pub(crate) struct Machine {
     pub(crate) wall_skew_ms: i64,
     /// An error for one file operation, and how many operations that can have it succeed first.
     pub(crate) planned_error: Option<(DiskError, u64)>,
+    /// What happens to the next message that the node sends.
+    pub(crate) planned_message: Option<MessageFault>,
+    /// The next fsync that begins is held.
+    pub(crate) holds_next_sync: bool,
+    /// When held fsyncs complete.
+    pub(crate) syncs_held_until: Duration,
     /// How long a name lookup takes.
     pub(crate) lookup_time: Duration,
     /// The bytes that the disk stores in a second, if that is limited, and when it will have stored those that it was given.

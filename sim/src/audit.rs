@@ -26,6 +26,7 @@ pub(crate) use rights::Right;
 use crate::events;
 use crate::library::cluster::Machine;
 use crate::plan::Feature;
+use crate::workload::groups::holders;
 use crate::world::World;
 
 type Checked = Result<(), Violation>;
@@ -47,7 +48,7 @@ struct Audit {
     objects: objects::Objects,
     rights: rights::Rights,
     votes: votes::Votes,
-    first_quarantine: Option<String>,
+    histories: histories::Histories,
 }
 
 /// Starts to audit these nodes.
@@ -62,12 +63,13 @@ pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
         objects: Default::default(),
         rights: Default::default(),
         votes: votes::Votes::new(!world.features.has(Feature::VoterChanges)),
-        first_quarantine: None,
+        histories: Default::default(),
     }));
     highwater::audit::set_auditor(|step| {
         if !matches!(step, Step::Effects(..) | Step::FrameSent(..)) {
             STEPS.set(STEPS.get() + 1);
         }
+        crate::aim::on_step(step);
         check(madsim::plugin::node(), |audit, me| audit.on_step(me, step));
     });
     shadow::observe(|change| match change {
@@ -78,6 +80,7 @@ pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
             audit.logs.on_corrupted(broker, path);
             audit.bookmarks.on_corrupted(broker, path);
             audit.votes.on_corrupted(path);
+            audit.histories.on_corrupted(path);
             Ok(())
         }),
     });
@@ -86,17 +89,6 @@ pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
 /// Returns the number of events that the nodes have handled. It measures a seed's work, and is the same in every run.
 pub(crate) fn steps() -> u64 {
     STEPS.get()
-}
-
-/// Checks `one-history`, at the end of a seed in which no node has lost fsynced bytes.
-pub(crate) fn check_one_history(world: &World) {
-    // A directory that is put back is quarantined where another would be truncated.
-    if events::was_volume_mounted_again() {
-        return;
-    }
-    if let Some(what) = AUDIT.with_borrow_mut(|audit| audit.as_mut()?.first_quarantine.take()) {
-        world.violate("one-history", what);
-    }
 }
 
 /// Checks a node after its turn.
@@ -135,6 +127,7 @@ fn require(holds: bool, property: &'static str, what: impl FnOnce() -> String) -
 impl Audit {
     fn on_step(&mut self, me: BrokerId, step: Step<'_>) -> Checked {
         match step {
+            Step::Effects(_, []) => Ok(()),
             Step::Event(node, event) => {
                 events::observe_loading(node);
                 self.commits.on_event(me, node, event);
@@ -145,9 +138,8 @@ impl Audit {
                 self.logs.on_event(me, node, event)
             }
             Step::Effects(node, effects) => {
-                if self.first_quarantine.is_none() {
-                    self.first_quarantine = histories::quarantine_in(me, effects);
-                }
+                self.histories.on_effects(effects)?;
+                holders::observe(node);
                 effects.iter().try_for_each(|effect| {
                     self.logs.on_effect(me, node, effect);
                     self.record_empty_start(node, effect);

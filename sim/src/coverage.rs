@@ -6,10 +6,11 @@ use std::{array, fmt};
 use highwater_core::probe::Probe;
 use highwater_io_sim::buggify;
 
+use crate::aim::{self, PerProbe};
 use crate::cpu::CpuTime;
 use crate::events::{self, Counts, Kind};
+use crate::exclusions;
 use crate::plan::{FAULTS, Fault, Feature, Features, SITES};
-use crate::probes::{self, PerProbe};
 
 /// What a cluster is about when a fault strikes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,13 +36,17 @@ const PHASES: [Phase; 5] = [
 ];
 
 /// A run of at least this many seeds must have no gap. Some events are too rare to expect in fewer.
-const ENOUGH_SEEDS: u64 = 200;
+pub(crate) const ENOUGH_SEEDS: u64 = 200;
 
 /// By fault and phase.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Strikes([[u64; PHASES.len()]; FAULTS.len()]);
 
 impl Strikes {
+    pub(crate) fn total(&self) -> u64 {
+        self.0.iter().flatten().sum()
+    }
+
     pub(crate) fn count(&mut self, fault: Fault, phase: Phase) {
         let row = FAULTS.iter().position(|&one| one == fault);
         if let Some(row) = row {
@@ -61,8 +66,7 @@ pub(crate) struct Coverage {
     sites: [u64; SITES.len()],
     /// The seeds that have reached each probe.
     probes: PerProbe,
-    /// Those that have done so in the fault phase, in which a fault can be aimed at it.
-    pub(crate) probes_amid_faults: PerProbe,
+    pub(crate) exclusions: exclusions::Counts,
     pub(crate) cpu: CpuTime,
     /// The seeds that have used up their events before the final checks.
     pub(crate) unfinished: u64,
@@ -78,7 +82,8 @@ impl Coverage {
             events: events::counts(),
             pairs: array::from_fn(|a| array::from_fn(|b| (has(a) && has(b)).into())),
             sites: SITES.map(|(site, _)| buggify::count(site)),
-            probes: probes::reached(),
+            probes: aim::reached(),
+            exclusions: exclusions::Counts::of_seed(),
             ..Self::default()
         }
     }
@@ -98,7 +103,7 @@ impl Coverage {
 
     pub(crate) fn add(&mut self, other: &Self) {
         self.probes.add(&other.probes);
-        self.probes_amid_faults.add(&other.probes_amid_faults);
+        self.exclusions.add(&other.exclusions);
         self.cpu.add(&other.cpu);
         self.unfinished += other.unfinished;
         for (cell, more) in self
@@ -193,6 +198,11 @@ impl fmt::Display for Coverage {
                 "\n{count:>8}  seeds with the rarest pair, {a:?} and {b:?}"
             )?;
         }
-        write!(f, "\n{}", self.cpu)
+        write!(f, "{}\n{}", self.exclusions, self.cpu)?;
+        if !self.cpu.total.is_zero() {
+            let rate = self.strikes.total() as f64 / self.cpu.total.as_secs_f64();
+            write!(f, "\n{rate:.1} faults per CPU second")?;
+        }
+        Ok(())
     }
 }

@@ -99,6 +99,8 @@ impl<'a> Crowd<'a> {
         // On slow machines it is Kafka's default `request.timeout.ms`.
         let limit_ms = if self.plan.slow.is_some() {
             30_000
+        } else if self.plan.is_dense {
+            draw::pick(&[700, 1_500, 3_000])
         } else {
             draw::pick(&[1_500, 3_000, 12_000])
         };
@@ -141,7 +143,6 @@ impl<'a> Crowd<'a> {
         clock::sleep(Duration::from_millis(500)).await;
         finish.tell();
         producing.await.expect("no fault hits a client's machine");
-        self.world.calms_down();
         self.drain.tell();
         while let Some((name, task)) = self.members.pop_first() {
             self.stage = name;

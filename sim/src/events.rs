@@ -1,11 +1,9 @@
 //! Observes the typed events of nodes, which no client can see: a broker becomes leader, truncates
-//! a log or finds it corrupt. The simulator counts these events for coverage, checks them, and
-//! uses them to time faults.
+//! a log or finds it corrupt. The simulator counts these events for coverage, and checks them.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use highwater::NodeEvent;
@@ -15,10 +13,8 @@ use highwater_core::{Epoch, Fault, Notice};
 use highwater_io_sim::clock;
 use highwater_raft::Newcomer;
 use madsim::task::NodeId;
-use tokio::sync::Notify;
 
 use crate::library::cluster::ON_RESTART;
-use crate::library::draw;
 use crate::plan::{Feature, Features};
 
 thread_local! {
@@ -55,44 +51,30 @@ struct Observed {
     corrupted: Option<NodeId>,
     /// The directories whose journal entries the nemesis has made unusable.
     unreplayed: BTreeSet<(NodeId, PathBuf)>,
-    /// The kinds of event that the nemesis waits for.
-    awaited: Vec<Kind>,
-    /// The latest such event, and its node.
-    trigger: Option<(NodeId, Kind)>,
-    triggered: Arc<Notify>,
 }
 
-/// Declares the kinds once: as variants, as a list, and with their triggers.
+/// Declares the kinds once: as variants and as a list.
 macro_rules! kinds {
-    ($($kind:ident $(=> $trigger:ident)?,)+) => {
+    ($($kind:ident,)+) => {
         /// The kinds of event that a run of many seeds must cover.
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
         pub(crate) enum Kind { $($kind,)+ }
 
         impl Kind {
             pub(crate) const ALL: &[Self] = &[$(Self::$kind,)+];
-
-            /// Returns the trigger that this event fires, if it leaves state undecided and so is a
-            /// good moment for a fault. Related kinds share a trigger.
-            fn trigger(self) -> Option<Self> {
-                match self {
-                    $($(Self::$kind => Some(Self::$trigger),)?)+
-                    _ => None,
-                }
-            }
         }
     };
 }
 
 kinds! {
-    LeaderStarted => LeaderStarted,
-    LogTruncated => LogTruncated,
-    LogTailTruncated => LogOpened,
-    LogOpened => LogOpened,
-    BrokerRegistered => BrokerRegistered,
-    BrokerFenced => BrokerFenced,
-    LogIoFailed => LogIoFailed,
-    LogCorrupt => LogIoFailed,
+    LeaderStarted,
+    LogTruncated,
+    LogTailTruncated,
+    LogOpened,
+    BrokerRegistered,
+    BrokerFenced,
+    LogIoFailed,
+    LogCorrupt,
     LogRereplicating,
     LogSuspended,
     LogResumed,
@@ -100,20 +82,20 @@ kinds! {
     FsyncResumed,
     MetadataLogSuspended,
     MetadataLogResumed,
-    VoterReady => VoterReady,
-    CoordinatorLoading => CoordinatorLoading,
-    IsrChangeRequested => IsrChangeRequested,
-    CheckpointStarted => CheckpointStarted,
-    MetadataSnapshotStarted => MetadataSnapshotStarted,
-    LeaderLogShorter => LeaderLogShorter,
+    VoterReady,
+    CoordinatorLoading,
+    IsrChangeRequested,
+    CheckpointStarted,
+    MetadataSnapshotStarted,
+    LeaderLogShorter,
     BatchCorrupt,
-    ReplicaRemoved => ReplicaRemoved,
-    Reassigned => ReplicaRemoved,
-    CorruptReplicaOffline => LeaderLogShorter,
-    JournalReplayed => LogOpened,
-    SegmentUploaded => SegmentUploaded,
+    ReplicaRemoved,
+    Reassigned,
+    CorruptReplicaOffline,
+    JournalReplayed,
+    SegmentUploaded,
     RemoteRead,
-    RestartedFromStore => LogTruncated,
+    RestartedFromStore,
     // Workloads report the following with `cover`.
     SlowWorldFailedOver,
     ElrElected,
@@ -210,9 +192,7 @@ pub(crate) fn observe() {
         }
         crate::library::timeline::on_node_event(event);
         let node = madsim::plugin::node();
-        if let Some(triggered) = OBSERVED.with_borrow_mut(|observed| observed.record(node, event)) {
-            triggered.notify_one();
-        }
+        OBSERVED.with_borrow_mut(|observed| observed.record(node, event));
     });
 }
 
@@ -247,6 +227,14 @@ pub(crate) fn cover(kind: Kind) {
 /// Returns the node that became leader of the partition last.
 pub(crate) fn latest_leader(partition: &str) -> Option<NodeId> {
     OBSERVED.with_borrow(|observed| observed.latest_leader(partition))
+}
+
+/// Returns the latest epoch in which the node has become leader of the partition.
+pub(crate) fn last_epoch_of(node: NodeId, partition: &str) -> Option<Epoch> {
+    OBSERVED.with_borrow(|observed| {
+        let mut elections = observed.elections.get(partition)?.iter();
+        Some(*elections.rfind(|(_, (leader, _))| *leader == node)?.0)
+    })
 }
 
 /// Notes the partitions that a node leads without serving them, because its session has expired.
@@ -368,33 +356,16 @@ fn on_restart(node: NodeId) {
     OBSERVED.with_borrow_mut(|observed| observed.failed.remove(&node));
 }
 
-/// Waits for an event that is a good moment for a fault, and returns its node and its kind.
-pub(crate) async fn next_trigger() -> (NodeId, Kind) {
-    let triggered = OBSERVED.with_borrow_mut(|observed| {
-        // A random subset each time, so that frequent events do not hide the rare ones.
-        let triggers = Kind::ALL.iter().filter_map(|kind| kind.trigger());
-        observed.awaited = triggers.filter(|_| draw::percent(40)).collect();
-        observed.trigger = None;
-        Arc::clone(&observed.triggered)
-    });
-    loop {
-        triggered.notified().await;
-        if let Some(trigger) = OBSERVED.with_borrow(|observed| observed.trigger) {
-            return trigger;
-        }
-    }
-}
-
 impl Observed {
     fn latest_leader(&self, partition: &str) -> Option<NodeId> {
         let (_, (node, _)) = self.elections.get(partition)?.last_key_value()?;
         Some(*node)
     }
 
-    /// Checks and counts an event. Returns what to notify if the nemesis waits for this event.
-    fn record(&mut self, node: NodeId, event: NodeEvent<'_>) -> Option<Arc<Notify>> {
+    /// Checks and counts an event.
+    fn record(&mut self, node: NodeId, event: NodeEvent<'_>) {
         if self.ignored.contains(&node) {
-            return None;
+            return;
         }
         match event {
             NodeEvent::Core(
@@ -436,7 +407,9 @@ impl Observed {
             }
             _ => {}
         }
-        let kind = Kind::of(event)?;
+        let Some(kind) = Kind::of(event) else {
+            return;
+        };
         self.counts.0[kind as usize] += 1;
         match kind {
             Kind::LogIoFailed | Kind::LogCorrupt => {
@@ -450,11 +423,6 @@ impl Observed {
             }
             _ => {}
         }
-        if !self.awaited.contains(&kind.trigger()?) {
-            return None;
-        }
-        self.trigger = Some((node, kind));
-        Some(Arc::clone(&self.triggered))
     }
 
     fn on_leader(&mut self, node: NodeId, topic_id: Uuid, partition: &str, epoch: Epoch) {
@@ -527,17 +495,6 @@ mod tests {
             }
             let since = |time| world.has_coordinated_since("node", "group", time);
             assert_eq!([since(times[0]), since(times[1])], [false, true]);
-
-            // Only a coordinator that is known to have loaded must reject a stale heartbeat.
-            let book = crate::workload::groups::Book::new(&world, "group", true);
-            for (loaded_at, is_wrong) in [
-                (None, false),
-                (Some(times[0]), false),
-                (Some(times[1]), true),
-            ] {
-                book.on_stale_heartbeat("node", 1, loaded_at);
-                assert_eq!(world.violation().is_some(), is_wrong);
-            }
 
             let suspended = Notice::LogSuspended {
                 log: highwater_core::LogId(0),

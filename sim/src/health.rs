@@ -5,22 +5,20 @@
 //! | `healthy` | The check is complete and passes. While nodes stay dead, it names only those and their consequences. |
 //!
 //! A node that has lost fsynced bytes is rightly reported, even if other replicas had them. The operator accepts that, as the manual says.
-//! So is a copy whose last record a tiered topic has compacted, because nothing then shows that the leader has had it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use highwater_client::admin::topics;
 use highwater_client::health::{self, Found, Health, Problem};
 use highwater_client::{Client, Config, Whom};
 use highwater_core::FlushPolicy;
 use highwater_core::finding::{Cause, Kind};
-use highwater_core::records::Header;
 use highwater_core::wire::generated::DiscardFindingsRequest;
 use highwater_io_sim::task;
 use madsim::runtime::NodeHandle;
 
 use crate::events::was_volume_mounted_again;
+use crate::exclusions::Exclusion;
 use crate::library::cluster::{Machine, client_machine};
 use crate::plan::{Feature, Plan};
 use crate::rest;
@@ -71,29 +69,6 @@ impl Checker {
         checked.await
     }
 
-    /// Returns true for a copy whose committed record is in a range of the object store that compaction has emptied.
-    async fn is_compacted_away(&self, health: &Health, found: &Found) -> bool {
-        let reports = (health.seen.reports.all()).filter(|it| Some(it.0) == found.broker);
-        let mut copies = reports.flat_map(|it| &it.1.copies);
-        let Some(copy) = copies.find(|it| it.name == found.subject) else {
-            return false;
-        };
-        let topic = (health.seen.topics.iter()).find(|it| it.topic_id == copy.topic_id);
-        let (Some(topic), [record]) = (topic, &copy.committed[..]) else {
-            return false;
-        };
-        let (name, partition, offset) = (
-            topics::name(topic).to_owned(),
-            copy.partition,
-            record.offset,
-        );
-        let next_offset = self.run(async move |client| {
-            let read = client.fetch_partition((&name, partition), offset, 1, TIMEOUT / 2);
-            Header::parse(&read.await.ok()??.batches).map(|it| it.base_offset)
-        });
-        found.kind == Kind::UnrecoveredCopy && record.is_remote && next_offset.await > Some(offset)
-    }
-
     /// Has a report of a loss ended, or a copy deleted. The next check shows the result.
     async fn accept(&self, loss: &Found) {
         let (mut client, broker) = (
@@ -120,7 +95,7 @@ pub(crate) async fn check_passes(
 ) {
     let checker = Checker::new(world, plan, live);
     let disk = |id| (live.iter().find(|it| it.broker == id)).map(|it| it.disk_counts());
-    let is_expected = |found: &Found| match found.kind {
+    let is_injected = |found: &Found| match found.kind {
         Kind::DeadBroker | Kind::SilentVoter => found.node().is_some_and(|id| disk(id).is_none()),
         // A broker repairs a corrupt or unreadable segment only if enough other replicas remain, and must report the rest.
         Kind::CorruptReplica => found.broker.is_some_and(|id| {
@@ -130,39 +105,32 @@ pub(crate) async fn check_passes(
         // The check is right about these groups.
         Kind::GroupBeyondEnd => commits_counters(&found.subject),
         Kind::GroupBeforeStart => may_have_deleted(world, found),
-        kind => Problem::of(kind).is_warning(),
+        _ => false,
+    };
+    let is_expected = |found: &Found| {
+        Exclusion::InjectedState.applies_if(is_injected(found))
+            || Exclusion::HealthWarning.applies_if(Problem::of(found.kind).is_warning())
     };
     let is_true_loss = |found: &Found| {
         let subject = found.subject.strip_prefix("broker.");
         let node = subject.map_or(found.broker, |id| id.parse().ok());
         let is_set_back = node.is_some_and(|id| set_back.contains(&id));
         // A finding has no cause if a full or failing disk has refused that line.
-        match (found.kind, found.cause) {
-            // The files do not tell a gap that a power loss has left from one that a restore has: see `node/src/storage/rollback.rs`.
-            (Kind::RolledBack, Some(Cause::SegmentGap) | None) => {
-                is_set_back
-                    || node
-                        .and_then(disk)
-                        .is_some_and(|it| it.unsynced_bytes_lost > 0)
-            }
-            // A tiered log that was put back cannot be compared if its records have expired meanwhile.
+        Exclusion::InjectedLoss.applies_if(match (found.kind, found.cause) {
+            // A tiered log that was put back cannot be compared if its offsets were deleted meanwhile, by size or on request.
             (Kind::RolledBack, Some(Cause::PutBack)) => is_set_back || was_volume_mounted_again(),
-            // No checksum covers a leader epoch, so a copy with a corrupt one looks like that of another history.
-            (Kind::RolledBack, _)
-            | (Kind::UnrecoveredCopy, Some(Cause::Corrupt | Cause::UnknownEpoch) | None) => {
-                is_set_back
-            }
+            (Kind::RolledBack, _) | (Kind::UnrecoveredCopy, None) => is_set_back,
             // With `flush=os`, a follower cannot tell that from a leader that has lost records: see `corrupt_epoch` in the core.
             (Kind::UnrecoveredCopy, Some(Cause::LeaderBehind)) => {
                 is_set_back && plan.flush == FlushPolicy::Os
             }
             _ => false,
-        }
+        })
     };
     let passed = rest::comes_about(async || {
         let health = checker.check().await?;
         for found in &health.findings {
-            if is_true_loss(found) || checker.is_compacted_away(&health, found).await {
+            if is_true_loss(found) {
                 checker.accept(found).await;
             }
         }

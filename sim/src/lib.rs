@@ -62,6 +62,8 @@ mod library;
 
 // Highwater's own tests.
 #[cfg(feature = "workloads")]
+mod aim;
+#[cfg(feature = "workloads")]
 mod audit;
 #[cfg(feature = "workloads")]
 mod client;
@@ -85,8 +87,6 @@ mod inside;
 mod nemesis;
 #[cfg(feature = "workloads")]
 mod plan;
-#[cfg(feature = "workloads")]
-mod probes;
 #[cfg(feature = "workloads")]
 mod rest;
 #[cfg(feature = "workloads")]

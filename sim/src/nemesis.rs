@@ -1,7 +1,7 @@
 //! The nemesis: it brings about the faults of the plan, and undoes what only an operator can undo.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,9 +20,8 @@ use crate::library::{draw, timeline};
 use crate::plan::steps::Step;
 use crate::plan::{Fault, Plan};
 use crate::world::World;
-use crate::{audit, cpu, crowd, events};
+use crate::{audit, cpu, crowd};
 
-mod aimed;
 mod catch_up;
 mod corruption;
 mod damage;
@@ -30,6 +29,7 @@ mod disaster;
 mod healing;
 mod hold;
 mod mistakes;
+mod moment;
 mod reassign;
 mod recopy;
 mod slow;
@@ -82,8 +82,8 @@ pub(crate) struct Nemesis<'a> {
     pub(crate) set_back: RefCell<BTreeSet<i32>>,
     /// The records that must outlive a disaster, once that has happened.
     evidence: RefCell<disaster::Evidence>,
-    /// Keeps an aimed fault apart from one that destroys data.
-    exclusive: tokio::sync::Mutex<()>,
+    /// When each node that is down starts again.
+    restarts: RefCell<BTreeMap<i32, Duration>>,
     /// The thread's CPU time when the fault phase began, and when it ended.
     cpu_times: Cell<(Option<Duration>, Option<Duration>)>,
 }
@@ -106,7 +106,7 @@ impl<'a> Nemesis<'a> {
             uncertain_voters: RefCell::default(),
             set_back: RefCell::default(),
             evidence: RefCell::default(),
-            exclusive: Default::default(),
+            restarts: RefCell::default(),
             cpu_times: Cell::default(),
         }
     }
@@ -137,19 +137,6 @@ impl<'a> Nemesis<'a> {
             self.first_ack().await;
         }
         self.begin_fault_phase();
-        let scheduled = async {
-            self.run_scheduled(steps).await;
-            // An aimed fault may still be stopping its node.
-            self.exclusive.lock().await
-        };
-        tokio::select! {
-            biased;
-            _ = scheduled => {}
-            never = self.run_aimed(steps) => match never {},
-        }
-    }
-
-    async fn run_scheduled(&self, steps: &[Step]) {
         let until = clock::mono() + self.plan.safety;
         let mut last_ms = 0;
         for step in steps {
@@ -160,13 +147,10 @@ impl<'a> Nemesis<'a> {
                 Duration::from_millis(at_ms.saturating_sub(std::mem::replace(&mut last_ms, at_ms)))
                     .min(self.plan.safety);
             let inject = async {
-                if let Some(victim) = self.operate(until, async || self.moment(pause).await).await {
-                    let _exclusive = match fault.destroys_data() {
-                        true => Some(self.exclusive.lock().await),
-                        false => None,
-                    };
+                let moment = async || self.moment(fault, pause).await;
+                if let Some(victim) = self.operate(until, moment).await {
                     self.strike(fault, victim).await;
-                    self.revive().await;
+                    self.revive();
                 }
             };
             Stream::new(seed, 0).run(inject).await;
@@ -183,7 +167,7 @@ impl<'a> Nemesis<'a> {
                 address = self.world.offline() => address,
                 result = event() => return Some(result),
             };
-            clock::sleep(draw::ms(1..2_000)).await;
+            clock::sleep(self.draw_duration(&[2_000]) / 4).await;
             if let Some(node) = self
                 .cluster
                 .at(&address)
@@ -191,7 +175,7 @@ impl<'a> Nemesis<'a> {
             {
                 self.stop(node).await;
             }
-            self.revive().await;
+            self.revive();
         }
         None
     }
@@ -212,27 +196,17 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    /// Waits for the moment to strike, and says whom: after a while, or when much is undecided at a node.
-    async fn moment(&self, pause: Duration) -> &Machine {
-        clock::sleep(pause).await;
-        if !draw::percent(self.plan.timely_percent) {
-            return self.victim();
-        }
-        let patience = clock::sleep(Duration::from_secs(2));
-        let (node, turn) = tokio::select! {
-            biased;
-            turn = events::next_trigger() => turn,
-            () = patience => return self.victim(),
-        };
-        self.world
-            .note(format_args!("node {node}: {turn:?}, a moment to strike"));
-        if draw::percent(70) {
-            clock::sleep(draw::ms(1..50)).await;
-        }
-        let there = self.cluster.nodes.iter().find(|other| other.id() == node);
-        there
-            .filter(|_| draw::percent(70))
-            .unwrap_or_else(|| self.victim())
+    /// Draws how long a fault lasts, from one of these limits in a full seed. In a short one it is about a session at most.
+    fn draw_duration(&self, limits_ms: &[u64]) -> Duration {
+        let session_ms = u64::from(self.plan.session_ms);
+        let brief = [session_ms / 6, session_ms, 2 * session_ms, 4 * session_ms];
+        draw::ms(
+            1..draw::pick(if self.plan.is_dense {
+                &brief
+            } else {
+                limits_ms
+            }),
+        )
     }
 
     /// Whom a fault strikes: the active controller or a leader, or anybody.
@@ -247,17 +221,21 @@ impl<'a> Nemesis<'a> {
         &self.cluster.nodes[draw::below(self.cluster.nodes.len() as u64) as usize]
     }
 
-    /// Restarts nodes that are down, after a while or at once. One of several may stay down for longer.
-    async fn revive(&self) {
-        let down = || self.cluster.nodes.iter().filter(|node| node.is_down());
-        let is_minority = 2 * down().count() < self.cluster.nodes.len();
-        for node in &self.cluster.nodes {
-            let lingers = is_minority && draw::percent(self.plan.linger_percent);
-            if node.is_down() && !lingers {
-                if draw::percent(70) {
-                    clock::sleep(draw::ms(1..1_500)).await;
-                }
-                node.restart();
+    /// Plans the restart of each node that has gone down. Further faults strike meanwhile.
+    fn revive(&self) {
+        for node in self.cluster.nodes.iter().filter(|node| node.is_down()) {
+            let mut restarts = self.restarts.borrow_mut();
+            let at = restarts.entry(node.broker).or_default();
+            if *at <= clock::mono() {
+                let downtime =
+                    self.draw_duration(&[20, 1_500, 1_500, 8_000]) / draw::pick(&[1, 1, 50]);
+                *at = clock::mono() + downtime;
+                let node = node.clone();
+                self.undo_after(downtime, move || {
+                    if node.is_down() {
+                        node.restart();
+                    }
+                });
             }
         }
     }
@@ -297,7 +275,7 @@ impl<'a> Nemesis<'a> {
             self.world
                 .violate("stop-ends", format!("node {} does not stop", node.id()));
             node.kill();
-        } else if draw::percent(50) && node.has_stopped().await {
+        } else if draw::percent(50) && node.has_stopped().await && node.is_down() {
             // Whoever has stopped in an orderly way has nothing to lose.
             self.cut_power(node);
         }
@@ -348,7 +326,11 @@ impl<'a> Nemesis<'a> {
                 self.world.skew_clock(node.id(), skew_ms);
             }
             Fault::Damage => self.damage(node).await,
-            Fault::Delay => self.delay(node),
+            // These have struck at their moment.
+            Fault::HeldMessage
+            | Fault::DroppedMessage
+            | Fault::HeldSync
+            | Fault::FailedOperation => {}
             Fault::StrandTail => self.strand_tail(node).await,
             Fault::Reassign => self.reassign().await,
             Fault::ChangeVoter => self.change_voter(node).await,
@@ -385,11 +367,11 @@ impl<'a> Nemesis<'a> {
 
     /// Stops the process for a while: for less or more than any session or lease.
     fn pause(&self, node: &Machine) {
-        let longest = draw::pick(&[300, 2_000, 10_000, 40_000]);
+        let duration = self.draw_duration(&[300, 2_000, 10_000, 40_000]);
         node.pause();
         self.deeds.borrow_mut().pauses += 1;
         let node = node.clone();
-        self.undo_after(draw::ms(1..longest), move || node.resume());
+        self.undo_after(duration, move || node.resume());
     }
 
     /// Resets the connections between the node and another, or a client.
@@ -413,22 +395,13 @@ impl<'a> Nemesis<'a> {
         self.deeds.borrow_mut().resets += broken as u64;
     }
 
-    /// Delays some connections between the node and one other node.
-    fn delay(&self, node: &Machine) {
-        let peer = draw::pick(&self.all()).ip();
-        for _ in 0..draw::within(1..4) {
-            let time = draw::ms(1..draw::pick(&[2_000, 8_000, 40_000]));
-            highwater_io_sim::fault::delay_connection(node.id(), peer, time);
-        }
-    }
-
     /// Changes the disk for a while.
     fn disk(&self, node: &Machine, change: impl FnOnce(&mut DiskKnobs)) {
         let mut disk = self.plan.disk.clone();
         change(&mut disk);
         node.set_disk(&disk);
         let (node, usual) = (node.clone(), self.plan.disk.clone());
-        let duration = draw::ms(1..draw::pick(&[1_500, 5_000, 20_000]));
+        let duration = self.draw_duration(&[1_500, 5_000, 20_000]);
         self.undo_after(duration, move || node.set_disk(&usual));
     }
 
@@ -474,7 +447,7 @@ impl<'a> Nemesis<'a> {
         for &(from, to) in &links {
             node.cut_link(from, to);
         }
-        let duration = draw::ms(1..draw::pick(&[2_000, 8_000, 40_000]));
+        let duration = self.draw_duration(&[2_000, 8_000, 40_000]);
         self.undo_after(duration, move || {
             links
                 .into_iter()
@@ -488,7 +461,7 @@ impl<'a> Nemesis<'a> {
             config.packet_loss_rate = draw::pick(&[0.0, 0.01, 0.1]);
             config.send_latency = Duration::from_millis(1)..Duration::from_millis(slowest);
         });
-        self.undo_after(draw::ms(1..3_000), || {
+        self.undo_after(self.draw_duration(&[3_000]), || {
             NetSim::current().update_config(|config| *config = madsim::net::Config::default());
         });
     }

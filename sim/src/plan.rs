@@ -67,6 +67,8 @@ impl GroupPlan {
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     pub(crate) features: Features,
+    /// A short seed's faults are brief, and its clients' timeouts short.
+    pub(crate) is_dense: bool,
     /// The nodes have the shipped settings, apart from replication and what a feature needs.
     pub(crate) uses_defaults: bool,
     /// The feature level at which the cluster is founded: the lowest or the latest.
@@ -99,14 +101,12 @@ pub(crate) struct Plan {
     pub(crate) flush: FlushPolicy,
     /// By how much nodes' wall clocks may be wrong.
     pub(crate) skews_ms: Vec<i64>,
-    /// Times in a hundred that a fault strikes just after something has happened that leaves much undecided.
+    /// Times in a hundred that a fault strikes just after a step of a node.
     pub(crate) timely_percent: u64,
     /// Faults begin once something was acknowledged.
     pub(crate) waits_for_acks: bool,
     /// Times in a hundred that a fault strikes whoever is in charge of something.
     pub(crate) aim_percent: u64,
-    /// Times in a hundred that a node that is down stays so until another fault has struck.
-    pub(crate) linger_percent: u64,
     pub(crate) producers: u64,
     /// Producers, in a hundred, that are older than the topic.
     pub(crate) elder_percent: u64,
@@ -226,8 +226,8 @@ impl Plan {
     pub(crate) fn draw() -> Self {
         // These two need settings under which the other clients cannot be judged.
         match draw::below(100) {
-            0..2 => return Self::draw_short(Workload::Slow, false),
-            2..5 => return Self::draw_short(Workload::Expiry, false),
+            0..2 => return Self::draw_short(Workload::Slow),
+            2..5 => return Self::draw_short(Workload::Expiry),
             _ => {}
         }
         let mut features = draw::subset(Feature::OF_SWARM);
@@ -262,12 +262,6 @@ impl Plan {
         self.batch_records = draw::pick(&[1, 5, 30]);
         self.pause_ms = 0..draw::pick(&[10, 40]);
         self.safety = draw::ms(3_000..draw::pick(&[20_000, 20_000, 60_000]));
-    }
-
-    /// Makes the fault phase several times as long, at a lower record rate.
-    fn lengthen(&mut self) {
-        self.safety = (self.safety * 5).min(Duration::from_secs(60));
-        self.pause_ms.end *= 2;
     }
 
     /// Returns the kinds of fault, each as often as its weight.
@@ -335,11 +329,12 @@ impl Plan {
         let scrubs =
             recovery_piece_bytes > 100 && (faults.contains(&Fault::Damage) || draw::percent(20));
         let fault_ms = draw::pick(&[50, 300, 1_000]);
-        let pause_ms = draw::pick(&[40, 150, 300]);
+        let pause_ms = draw::pick(&[80, 200, 400]);
         let session_ms = draw::pick(&[600, 1_200, 3_000]);
         let is_at_floor = draw::percent(30);
         Self {
             features,
+            is_dense: false,
             uses_defaults: false,
             initial_level: if is_at_floor {
                 MIN_METADATA_VERSION
@@ -363,10 +358,9 @@ impl Plan {
             flush_limit_ms: draw::pick(&[500, 2_000, 60_000]),
             flush,
             skews_ms: draw::pick(&[&[0][..], &[0, 40, -40], &[0, 3_600_000, -1_800_000]]).to_vec(),
-            timely_percent: draw::pick(&[0, 50, 90]),
+            timely_percent: draw::pick(&[30, 60, 90]),
             waits_for_acks: draw::percent(90),
             aim_percent: draw::pick(&[0, 50, 90]),
-            linger_percent: draw::pick(&[0, 30]),
             producers: 1,
             elder_percent: draw::pick(&[0, 50, 100]),
             consumers: draw::within(1..3),

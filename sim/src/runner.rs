@@ -13,9 +13,8 @@ use crate::library::cluster::lock;
 use crate::library::replay::isolate::Recording;
 use crate::library::replay::{Failure, Investigation, Report, Script, output_directory, parallel};
 use crate::library::trace::Trace;
-use crate::plan::steps::{Recovery, Selection, Step};
+use crate::plan::steps::{Selection, Step};
 use crate::plan::{Feature, Workload};
-use crate::probes::Aim;
 use crate::search::Search;
 use crate::seed;
 use crate::totals::Totals;
@@ -60,19 +59,13 @@ pub struct Run {
     /// Runs seeds for this many minutes, however many that are.
     #[arg(long, conflicts_with_all = ["seeds", "seconds", "single"])]
     minutes: Option<u64>,
-    /// Searches from a random seed. It mixes long full seeds, long short seeds and aimed runs, runs one in twenty twice to check
+    /// Searches from a random seed. It mixes short seeds with a few full ones, runs one in fifty twice to check
     /// determinism, and saves every failure shrunk.
     #[arg(long, conflicts_with_all = ["first", "single"])]
     fresh: bool,
-    /// Gives each seed a fault phase that is five times as long.
-    #[arg(long, conflicts_with = "replay")]
-    long: bool,
     /// Ends each seed that has `flush=sync` with a restore, unclean elections, `recover` or a lost object, amid other faults.
     #[arg(long, conflicts_with = "replay")]
     disaster: bool,
-    /// With `--seed`: injects a fault (PowerCut, Partition or Terminate) just after a probe of `core/src/probe.rs`.
-    #[arg(long, value_name = "PROBE:FAULT", requires = "seed")]
-    aim: Option<Aim>,
     /// Only this seed.
     #[arg(long, group = "single", conflicts_with_all = ["seeds", "first"])]
     seed: Option<u64>,
@@ -101,7 +94,7 @@ pub struct Run {
     /// Seeds at a time; the number of cores if it is not given.
     #[arg(long)]
     jobs: Option<usize>,
-    /// Brings this mutant to life, and runs until a seed fails; `list` names them all. A release build has
+    /// Enables these mutants, separated by commas, and runs until a seed fails; `list` names them all. A release build has
     /// no mutants.
     #[arg(long, value_name = "NAME")]
     mutant: Option<String>,
@@ -114,9 +107,7 @@ impl Run {
     fn select(&self, seed: u64) -> Selection {
         Selection {
             workload: (self.workload).or_else(|| self.short.then(|| Workload::of_seed(seed))),
-            is_long: self.long || self.fresh,
             forces_disaster: self.disaster,
-            aim: self.aim,
             ..Selection::plain(seed)
         }
     }
@@ -147,12 +138,7 @@ impl Run {
             .map(|name| format!(" --workload {name}"))
             .into_iter())
         .chain(features.map(|name| format!(" --features {}", name.get_name())))
-        .chain(script.steps.iter().filter_map(|step| match step {
-            Step::Long => Some(" --long".to_owned()),
-            Step::Recovery(Recovery::Disaster, _) => Some(" --disaster".to_owned()),
-            Step::Aim(aim) => Some(format!(" --aim {aim}")),
-            _ => None,
-        }));
+        .chain(self.disaster.then(|| " --disaster".to_owned()));
         format!(
             "ci/lane sim{} --seed {}",
             String::from_iter(options),
@@ -300,6 +286,13 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
         // One workload cannot cover every event and every counter.
         return enough;
     }
+    // The shares in a few seeds say little.
+    if seeds >= crate::coverage::ENOUGH_SEEDS && !run.disaster {
+        for what in totals.coverage.exclusions.too_blind() {
+            eprintln!("sim: {what}");
+            enough = false;
+        }
+    }
     if run.seconds >= Some(LONG_SEARCH_SECONDS) && run.seeds == u64::MAX {
         for probe in totals.coverage.unreached_probes() {
             eprintln!("sim: never reached: the probe {probe:?}");
@@ -311,7 +304,7 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
         enough = false;
     }
     for (name, _) in totals.named().iter().filter(|&&(_, count)| count == 0) {
-        let is_drawn = !name.starts_with("disaster") || run.disaster || run.long || run.fresh;
+        let is_drawn = !name.starts_with("disaster") || run.disaster;
         if seeds >= ENOUGH_SEEDS && is_drawn {
             eprintln!("sim: {name} is 0, so that behaviour was not tested");
             enough = false;
@@ -341,7 +334,7 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
     let (next, enough) = (AtomicU64::new(0), AtomicBool::new(false));
     let started = Instant::now();
     let (report, ended) = mpsc::channel();
-    let search = &Mutex::new(Search::default());
+    let search = &Mutex::new(Search::new(run.first));
     std::thread::scope(|scope| {
         for _ in 0..run.jobs.unwrap_or_else(parallel::cores).max(1) {
             let (report, next, enough) = (report.clone(), &next, &enough);
@@ -351,9 +344,8 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
                     && index < run.seeds
                 {
                     let mut selection = run.select(run.first.wrapping_add(index));
-                    if run.fresh {
-                        selection =
-                            lock(search).next(selection, run.is_unrestricted() && !run.short);
+                    if run.fresh && run.is_unrestricted() && !run.short {
+                        selection.workload = lock(search).next();
                     }
                     let Some(script) = run.script_of(selection) else {
                         continue;
@@ -361,10 +353,10 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
                     let began = Instant::now();
                     let cpu_limit = run.fresh.then_some(FRESH_CPU_LIMIT);
                     let mut outcome = seed::run_within(&script, Recording::default(), cpu_limit);
-                    lock(search).on_ended(selection, began.elapsed(), &outcome.value.coverage);
+                    lock(search).on_ended(selection.workload, began.elapsed());
                     let has_passed =
                         outcome.failure.is_none() && outcome.value.coverage.unfinished == 0;
-                    if run.fresh && index.is_multiple_of(20) && has_passed {
+                    if run.fresh && index.is_multiple_of(50) && has_passed {
                         outcome.failure = rerun(&script, &outcome.value);
                     }
                     report

@@ -17,12 +17,11 @@ use crate::library::replay::{Failure, Script};
 use crate::nemesis::{Deeds, Nemesis};
 use crate::plan::steps::{Recovery, Step};
 use crate::plan::{Feature, Plan};
-use crate::probes::{self, PerProbe};
 use crate::totals::Totals;
 use crate::workload::groups::Book;
 use crate::workload::{table, tiered};
 use crate::world::World;
-use crate::{audit, copies, events, health, inside, rest};
+use crate::{aim, audit, copies, events, health, inside, rest};
 
 /// Simulated time in which somebody must get on, once faults are over, until everything has come to its end.
 const LIVE: Duration = Duration::from_secs(30);
@@ -47,7 +46,7 @@ pub(crate) fn run_within(
     let owned = script.clone();
     isolate::run(script, recording, async move || {
         events::observe();
-        probes::observe();
+        aim::observe();
         let plan = owned.plan();
         let world = World::new(&plan);
         let ended = tokio::select! {
@@ -122,14 +121,13 @@ async fn story(
     let mut crowd = Crowd::new(world, &cluster, plan);
     crowd.start();
     let nemesis = Nemesis::new(world, &cluster, crowd.ids(), plan);
-    let (mut compared_bytes, mut amid_faults) = (0, PerProbe::default());
+    let mut compared_bytes = 0;
     let mut disaster_evidence = None;
     let phases = async {
         match &plan.slow {
             Some(slow) => nemesis.run_slow(&crowd, slow).await,
             None => nemesis.run(&script.steps).await,
         }
-        amid_faults = probes::reached();
         if let Some(stream) = script.recovery(Recovery::Disaster) {
             // It stays set if the disaster is unfinished.
             let evidence = disaster_evidence.insert(0);
@@ -150,9 +148,6 @@ async fn story(
             compared_bytes = check_final_state(world, &live, plan).await;
         }
         let set_back = nemesis.set_back.take();
-        if set_back.is_empty() {
-            audit::check_one_history(world);
-        }
         if world.violation().is_none() {
             health::check_passes(world, plan, &live, &set_back).await;
         }
@@ -163,6 +158,7 @@ async fn story(
         () = phases => false,
         () = exhausted(cpu_limit) => true,
     };
+    Exclusion::NoRecovery.applies_if(is_unfinished || disaster_evidence.is_some());
     let acked = world.counts().0;
     for (feature, count) in [
         (Feature::Roles, acked),
@@ -184,7 +180,6 @@ async fn story(
         fault_phase: nemesis.cpu_time(),
         slowest: (total, script.seed),
     };
-    totals.coverage.probes_amid_faults = amid_faults;
     totals.coverage.unfinished = is_unfinished.into();
     world.note(format_args!(
         "the nodes have handled {} events",
@@ -192,8 +187,8 @@ async fn story(
     ));
     totals.transactions = crowd.committed_transactions();
     totals.commits += crowd.share_history.finished();
-    let counts = crowd.books.iter().map(Book::counts);
-    for (rebalances, commits) in counts.chain(crowd.ownerships.iter().map(|group| group.counts())) {
+    totals.rebalances = crowd.ownerships.iter().map(|it| it.rebalances()).sum();
+    for (rebalances, commits) in crowd.books.iter().map(Book::counts) {
         totals.rebalances += rebalances;
         totals.commits += commits;
     }
@@ -349,6 +344,7 @@ async fn totals(world: &World, cluster: &Cluster, deeds: Deeds) -> Totals {
     let mut totals = Totals {
         acked,
         read,
+        faults: deeds.strikes.total(),
         crashes: deeds.crashes,
         kills: deeds.kills,
         stops: deeds.stops,

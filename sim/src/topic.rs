@@ -11,7 +11,7 @@ use highwater_core::records::Compression;
 use highwater_core::wire::Str;
 
 pub(crate) use contents::{Contents, Scan};
-pub(crate) use ends::{Ends, HighWatermarks};
+pub(crate) use ends::HighWatermarks;
 pub(crate) use rows::{Row, Rows, TIME_HEADER};
 
 use crate::library::cluster::lock;

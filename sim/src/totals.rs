@@ -32,6 +32,7 @@ macro_rules! totals {
 totals! {
     acked,
     read,
+    faults,
     crashes,
     kills,
     stops,

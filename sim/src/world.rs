@@ -24,23 +24,9 @@ use crate::topic::{Topic, TopicPlan};
 /// Precedes the names of the topics that are deleted and created again.
 pub(crate) const REBORN_PREFIX: &str = "reborn.";
 
-/// The least that producers wait between two requests, once faults are over or there is enough to read.
-const EASY: Duration = Duration::from_millis(200);
-
-/// Records that are enough: whoever reads them all takes its time.
-const ENOUGH: u64 = 10_000;
-
-/// The same where most records have a segment of their own: each takes a fetch, and a look of every check.
-const ENOUGH_SEGMENTS: u64 = 1_500;
-
 /// How long a leader of the quorum that is cut off from the other voters sends out heartbeats, and others may take it for
 /// the active controller.
 const LEASE: Duration = Duration::from_secs(4);
-
-/// Sessions, and such a lease, after which nobody answers any more who was deposed: one for the controller, which may have
-/// heard of a broker later than that sent its last heartbeat, and two for the broker itself, whose followers speak for it
-/// by halves.
-const SESSIONS: u32 = 3;
 
 /// The name of the topic that every seed has.
 pub(crate) const TOPIC: &str = "events";
@@ -67,8 +53,6 @@ pub(crate) struct World {
     alone: bool,
     /// `broker.session.timeout.ms`.
     session: Duration,
-    /// Records after which producers take their time.
-    enough: u64,
     offsets_partitions: usize,
     /// The number of the plan's producers.
     producers: u64,
@@ -98,13 +82,9 @@ struct State {
     controller: i32,
     /// Where a log is out of use.
     offline_at: String,
-    /// True once faults are over: whoever lags must be able to catch up.
+    /// True once faults are over.
     eased: bool,
-    /// True once faults are over and nobody produces any more.
-    calm: bool,
     violation: Option<Violation>,
-    /// Records sent, however often.
-    sent: u64,
     acked: u64,
     read: u64,
     reborn: u64,
@@ -139,11 +119,6 @@ impl World {
             offsets_partitions: plan.offsets_partitions as usize,
             producers: plan.producers,
             uses_zstd: plan.uses_zstd && plan.has(Feature::Compressed),
-            enough: if plan.batch_records == 1 && plan.record_bytes > plan.segment_bytes.into() {
-                ENOUGH_SEGMENTS
-            } else {
-                ENOUGH
-            },
             session: Duration::from_millis(plan.session_ms.into()),
         }
     }
@@ -242,8 +217,7 @@ impl World {
         self.alone
     }
 
-    /// Faults are over. Producers take their time from now on: a replica that lags could not catch up with those that do
-    /// not wait for it.
+    /// Faults are over.
     pub(crate) fn eases(&self) {
         self.state().eased = true;
     }
@@ -268,27 +242,6 @@ impl World {
 
     pub(crate) fn is_away(&self, address: &String) -> bool {
         self.state().away.contains(address)
-    }
-
-    /// What a producer waits between two requests whose plan says `pause`.
-    pub(crate) fn pause(&self, pause: Duration) -> Duration {
-        let state = self.state();
-        if state.eased || state.sent > self.enough {
-            pause.max(EASY)
-        } else {
-            pause
-        }
-    }
-
-    /// Faults are over, and nobody produces any more.
-    pub(crate) fn calms_down(&self) {
-        self.state().calm = true;
-    }
-
-    /// True if there is nobody who may believe to lead what another leads by now: a broker that is cut off from the
-    /// others answers what it may answer alone, from what it knew when it was.
-    pub(crate) fn is_certain(&self) -> bool {
-        self.alone || self.state().calm
     }
 
     /// A node runs on this machine.
@@ -417,30 +370,17 @@ impl World {
         state.reigns.iter().zip(next).filter(moved).count() as u64
     }
 
-    pub(crate) fn count_sent(&self, records: usize) {
-        self.state().sent += records as u64;
-    }
-
     pub(crate) fn count_acked(&self, records: usize) {
         self.state().acked += records as u64;
         self.got_on();
     }
 
-    /// Who was deposed before this instant does not answer any more.
-    pub(crate) fn before_leases(&self) -> Duration {
-        if self.is_certain() {
-            return Duration::MAX;
-        }
-        clock::mono().saturating_sub(SESSIONS * self.session + LEASE)
-    }
-
-    /// The epoch that a leader's answer speaks for, if it tells one. A node that is alone is always in the same:
-    /// whatever it told before its restart, too, must hold.
-    pub(crate) fn epoch(&self, epoch: i32, tells: bool) -> Option<i32> {
-        if self.alone {
-            Some(0)
-        } else {
-            tells.then_some(epoch)
+    /// Returns the latest epoch in which the node at `address` has become leader of the partition. A node that is alone is always in the
+    /// same: what it has reported before its restart must hold too.
+    pub(crate) fn epoch_of(&self, address: &str, partition: &str) -> Option<i32> {
+        match self.alone {
+            true => Some(0),
+            false => events::last_epoch_of(*self.state().machines.get(address)?, partition),
         }
     }
 

@@ -19,6 +19,8 @@ pub(crate) struct Fuse {
     delayed_until: Mutex<Duration>,
     /// Neither end receives anything while this is set.
     is_held: AtomicBool,
+    /// The connecting end is gone.
+    pub(super) has_lost_client: AtomicBool,
     pub(super) tap: Option<Mutex<Box<dyn Tap>>>,
 }
 
@@ -70,6 +72,11 @@ impl Fuse {
 
     pub(super) fn is_blown(&self) -> bool {
         self.blown.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if the connecting end is gone, but what it has sent can still arrive.
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.has_lost_client.load(Ordering::Relaxed) && !self.is_blown()
     }
 
     pub(super) async fn blown(&self) {

@@ -3,6 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::pin;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -14,6 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::tap::Received;
 use super::{Filter, Fuse, Link};
+use crate::fault::MessageFault;
 use crate::{clock, disk, entropy, machine, named, task};
 
 /// Bytes sent and not read before the sender waits, like the two kernels' buffers.
@@ -87,6 +89,13 @@ struct Socket {
     fuse: Arc<Fuse>,
     left: Mutex<(Option<Sender>, Option<Receiver>)>,
     filter: OnceLock<Mutex<Box<dyn Filter>>>,
+    is_server: bool,
+}
+
+impl Drop for Socket {
+    fn drop(&mut self) {
+        (self.fuse.has_lost_client).fetch_or(!self.is_server, Ordering::Relaxed);
+    }
 }
 
 impl Socket {
@@ -137,6 +146,7 @@ pub(super) fn halves(
         fuse,
         left: Mutex::default(),
         filter: OnceLock::new(),
+        is_server,
     });
     let writer = Writer {
         socket: Arc::clone(&socket),
@@ -155,7 +165,6 @@ pub(super) fn halves(
             rest: Bytes::new(),
             room: None,
             origin: None,
-            is_server,
             ended: false,
         },
         writer,
@@ -174,7 +183,6 @@ pub struct Reader {
     room: Option<OwnedSemaphorePermit>,
     /// The sender of that segment, and when it sent it.
     origin: Option<(NodeId, Duration)>,
-    is_server: bool,
     ended: bool,
 }
 
@@ -246,7 +254,7 @@ impl Reader {
             let received = Received {
                 from,
                 sent,
-                is_to_server: self.is_server,
+                is_to_server: self.socket.is_server,
                 bytes: &self.rest[..taken],
             };
             tap.lock()
@@ -302,6 +310,11 @@ impl Writer {
     pub async fn write_all(&mut self, bytes: &[u8], more: bool) -> io::Result<()> {
         if self.ended {
             return Err(named("write to", self.peer, ErrorKind::BrokenPipe));
+        }
+        match machine::here(|machine| machine.planned_message.take()) {
+            Some(MessageFault::Hold(time)) => self.socket.fuse.delay(clock::mono() + time),
+            Some(MessageFault::Drop) => self.socket.fuse.blow(),
+            None => {}
         }
         let filtered = self.socket.filtered(true, bytes);
         self.held

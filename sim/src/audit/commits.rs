@@ -15,6 +15,7 @@ use highwater_core::{
 };
 
 use super::{Checked, require};
+use crate::exclusions::Exclusion;
 
 /// Kafka's numbers for the states of a transaction.
 const PREPARED: [i8; 2] = [2, 3];
@@ -78,7 +79,9 @@ struct Write {
 
 impl Write {
     fn new(partition: &Partition, end: Offset) -> Option<Self> {
-        (partition.settings.flush == FlushPolicy::Sync).then(|| Self {
+        let is_exempt =
+            Exclusion::AckWithoutFsync.applies_if(partition.settings.flush != FlushPolicy::Sync);
+        (!is_exempt).then(|| Self {
             partition: (partition.topic_id, partition.number),
             name: partition.folder(),
             end,

@@ -3,22 +3,61 @@
 //!
 //! Such a quarantine loses nothing, so no other check sees it. But the replica copies its whole log again, and keeps the former for good.
 
-use highwater_core::finding::Cause;
-use highwater_core::{BrokerId, Effect, SegmentOp};
+use std::collections::BTreeSet;
+use std::path::Path;
 
-/// Describes the first such quarantine among the effects.
-pub(super) fn quarantine_in(me: BrokerId, effects: &[Effect]) -> Option<String> {
-    effects.windows(2).find_map(|pair| {
-        let [
-            Effect::Report(finding),
-            Effect::Segment(_, SegmentOp::Refill { overruled, .. }),
-        ] = pair
-        else {
-            return None;
-        };
-        // An empty log has nothing to compare, so it gives way to a leader that starts earlier. Any other log with this cause is also
-        // reported as a rollback, which `healthy` sees.
-        (*overruled && finding.cause != Some(Cause::LeaderBehind))
-            .then(|| format!("node {me}: {finding:?}"))
-    })
+use highwater_core::finding::Cause;
+use highwater_core::{Effect, SegmentOp};
+
+use super::logs::entry_of;
+use super::{Checked, require};
+use crate::events;
+use crate::exclusions::Exclusion;
+
+#[derive(Debug, Default)]
+pub(super) struct Histories {
+    /// The partitions of which a replica has lost fsynced bytes.
+    set_back: BTreeSet<String>,
+    /// A node has lost its disk, its journal or another file that concerns all of its replicas.
+    is_node_set_back: bool,
+}
+
+impl Histories {
+    pub(super) fn on_corrupted(&mut self, path: &Path) {
+        match entry_of(path).filter(|name| name.ends_with(|it: char| it.is_ascii_digit())) {
+            Some(partition) => _ = self.set_back.insert(partition.to_owned()),
+            None => self.is_node_set_back = true,
+        }
+    }
+
+    pub(super) fn on_effects(&self, effects: &[Effect]) -> Checked {
+        for pair in effects.windows(2) {
+            // An empty log has nothing to compare, so it gives way to a leader that starts earlier. Any other log with this cause is also
+            // reported as a rollback, which `healthy` sees.
+            if let [
+                Effect::Report(finding),
+                Effect::Segment(
+                    _,
+                    SegmentOp::Refill {
+                        folder,
+                        overruled: true,
+                        ..
+                    },
+                ),
+            ] = pair
+                && finding.cause != Some(Cause::LeaderBehind)
+            {
+                // A directory that is put back is quarantined where another would be truncated.
+                let is_set_back = self.is_node_set_back
+                    || self.set_back.contains(folder)
+                    || events::was_volume_mounted_again();
+                require(
+                    Exclusion::SetBackReplica.applies_if(is_set_back),
+                    "one-history",
+                    || format!("{finding:?}"),
+                )?;
+            }
+        }
+        Ok(())
+    }
 }

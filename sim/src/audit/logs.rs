@@ -16,6 +16,7 @@ use highwater_io_sim::shadow::{self, Survivors};
 use highwater_io_sim::{disk, fault};
 
 use super::{Checked, require};
+use crate::exclusions::Exclusion;
 use crate::library::cluster::DATA;
 use crate::library::draw;
 
@@ -117,9 +118,9 @@ impl Logs {
             }
             _ => return Ok(()),
         }
-        match self.credit > reserve {
-            true => self.recover(me, vec![key.1], Survivors::None),
-            false => Ok(()),
+        match Exclusion::RecoverySampled.applies_if(self.credit <= reserve) {
+            true => Ok(()),
+            false => self.recover(me, vec![key.1], Survivors::None),
         }
     }
 
@@ -198,7 +199,7 @@ impl Logs {
             self.forget(&(me, name.to_owned()));
             return Ok(());
         }
-        if self.credit <= 0 {
+        if Exclusion::RecoverySampled.applies_if(self.credit <= 0) {
             return Ok(());
         }
         let mut directories = match name {
@@ -290,7 +291,7 @@ async fn compare_bytes(directory: &str, log: &Recovered, after: &str) -> Checked
 }
 
 /// Returns the entry of the data directory that a path is in.
-fn entry_of(path: &Path) -> Option<&str> {
+pub(super) fn entry_of(path: &Path) -> Option<&str> {
     path.strip_prefix(DATA).ok()?.iter().next()?.to_str()
 }
 

@@ -34,7 +34,6 @@ impl Client {
         transaction: Option<usize>,
     ) -> Bytes {
         self.topic.contents().on_send(partition, rows, transaction);
-        self.world.count_sent(rows.len());
         Row::encode(
             rows,
             by,
@@ -47,7 +46,7 @@ impl Client {
         self.check(self.topic.contents().on_ack(partition, base, ids));
         self.on_end(
             partition,
-            self.world.epoch(0, false),
+            self.world.is_alone().then_some(0),
             None,
             base + ids.len() as i64,
         );
@@ -55,6 +54,20 @@ impl Client {
         if partition >= self.topic.partitions {
             events::effect(Feature::Growing);
         }
+    }
+
+    /// Returns the epoch in which a leader will answer a request. That is `requested` if the request has one.
+    pub(crate) fn expected_epoch(
+        &self,
+        address: &str,
+        partition: i32,
+        requested: Option<i32>,
+    ) -> Option<i32> {
+        let requested = requested.filter(|_| !self.world.is_alone());
+        requested.or_else(|| {
+            self.world
+                .epoch_of(address, &format!("{}-{partition}", self.topic.name))
+        })
     }
 
     /// Records a high watermark, which must not be below `floor`.

@@ -11,6 +11,7 @@ use highwater_core::wire::generated::{InitProducerIdRequest, ListOffsetsRequest}
 use highwater_io_sim::clock;
 
 use super::{Client, Leader};
+use crate::exclusions::Exclusion;
 
 /// Asks ListOffsets for the end.
 const LATEST: i64 = -1;
@@ -101,7 +102,8 @@ impl Client {
         };
         self.reach(&address).await?;
         let tells = self.version::<ListOffsetsRequest>() >= LIST_OFFSETS_EPOCHS;
-        let epoch = self.world.epoch(epoch, tells);
+        let requested = tells.then_some(epoch);
+        let epoch = self.expected_epoch(&address, partition, requested);
         let floor = epoch.map(|epoch| self.topic.high_watermarks().up_to(partition, epoch));
         let began = clock::mono();
         let response = self.call_at(&address, &request).await?;
@@ -113,6 +115,11 @@ impl Client {
             return Ok(Err(row.error_code));
         }
         self.on_leader_response(&address, partition, began);
+        let is_unknown =
+            epoch.is_none() || epoch != self.expected_epoch(&address, partition, requested);
+        let known = epoch.zip(floor).filter(|_| !is_unknown);
+        Exclusion::UnknownEpoch.applies_if(is_unknown);
+        let (epoch, floor) = known.unzip();
         Ok(Ok(Told {
             timestamp: row.timestamp,
             offset: row.offset,

@@ -2,8 +2,6 @@
 //!
 //! - Each replica that may be elected, from the ISR or as an ELR, has reached the high watermark.
 //! - A reassignment ends only when its new replicas have what was committed before it.
-//!
-//! It watches the first two partitions of each topic, because it runs after every turn.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -14,6 +12,7 @@ use highwater_core::{BrokerId, FlushPolicy, Node, Offset};
 use madsim::task::NodeId;
 
 use crate::events::{self, Kind};
+use crate::exclusions::Exclusion;
 use crate::library::cluster::Machine;
 
 #[derive(Default)]
@@ -52,7 +51,10 @@ pub(crate) fn violation() -> Option<Violation> {
 pub(super) fn observe(node: &Node) {
     STATE.with_borrow_mut(|state| {
         let machine = madsim::plugin::node();
-        for replica in node.partitions().filter(|replica| replica.number < 2) {
+        for replica in node
+            .partitions()
+            .filter(|it| !Exclusion::UnwatchedPartition.applies_if(it.number >= 5))
+        {
             let seen = state
                 .partitions
                 .entry((replica.topic_id, replica.number))

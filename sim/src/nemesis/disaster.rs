@@ -33,7 +33,7 @@ const FAULTS: [Fault; 11] = [
     Fault::Partition,
     Fault::Pause,
     Fault::Reset,
-    Fault::Delay,
+    Fault::HeldMessage,
     Fault::BadNetwork,
     Fault::SlowSyncs,
     Fault::DiskFull,
@@ -136,9 +136,18 @@ impl<'a> Nemesis<'a> {
     async fn inject_while_writing(&self, operator: &Operator) {
         for _ in 0..draw::within(1..4) {
             operator.await_records(draw::within(1..10)).await;
-            self.strike(draw::pick(&FAULTS), self.victim()).await;
-            self.revive().await;
+            let fault = draw::pick(&FAULTS);
+            self.strike(fault, self.moment(fault, Duration::ZERO).await)
+                .await;
+            self.await_restarts().await;
         }
+    }
+
+    /// A restart that is still pending could start a node while the operator works on its disk.
+    async fn await_restarts(&self) {
+        self.revive();
+        let last = self.restarts.borrow().values().max().copied();
+        clock::sleep_until(last.unwrap_or_default() + Duration::from_millis(2)).await;
     }
 
     /// Copies each node's disk, while it runs or while it is stopped.
@@ -151,7 +160,7 @@ impl<'a> Nemesis<'a> {
             }
             backups.push(fault::copy_disk(node.id()));
         }
-        self.revive().await;
+        self.await_restarts().await;
         backups
     }
 
@@ -200,7 +209,7 @@ impl<'a> Nemesis<'a> {
                 }
             }
         }
-        self.revive().await;
+        self.await_restarts().await;
         recovered
     }
 

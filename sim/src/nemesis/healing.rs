@@ -20,6 +20,7 @@ impl<'a> Nemesis<'a> {
     /// Ends what faults there are. What they have done stays.
     pub(crate) fn rest(&self) {
         self.world.note(format_args!("faults end"));
+        self.restarts.take();
         for lasting in self.lasting.take() {
             lasting.abort();
         }

@@ -9,20 +9,18 @@ use crate::library::cluster::{Machine, restore_link};
 use crate::library::draw;
 use crate::{copies, events};
 
-/// How long the nemesis waits for the leader's log to grow, before and after it isolates the leader.
-const MAX_WAIT: Duration = Duration::from_secs(15);
-
 impl Nemesis<'_> {
-    /// Isolates a busy leader from the other brokers, kills it once it has appended, and restarts it some seconds later.
+    /// Isolates a busy leader from the other brokers, kills it once it has appended, and restarts it later.
     pub(super) async fn strand_tail(&self, node: &Machine) {
         let partition = self.watched_partition();
+        let max_wait = Duration::from_secs(if self.plan.is_dense { 1 } else { 15 });
         let nodes = &self.cluster.nodes;
         let leader = events::latest_leader(&partition);
         let leader = nodes
             .iter()
             .find(|one| Some(one.id()) == leader)
             .unwrap_or(node);
-        await_append(leader, &partition).await;
+        await_append(leader, &partition, max_wait).await;
         clock::sleep(draw::ms(0..100)).await;
         let others = || {
             nodes
@@ -31,18 +29,18 @@ impl Nemesis<'_> {
                 .filter(|other| *other != leader.id())
         };
         others().for_each(|other| leader.cut_link(leader.id(), other));
-        await_append(leader, &partition).await;
+        await_append(leader, &partition, max_wait).await;
         clock::sleep(draw::ms(1..50)).await;
         self.kill(leader);
         others().for_each(|other| restore_link(leader.id(), other));
-        clock::sleep(draw::ms(2_000..6_000)).await;
+        clock::sleep(Duration::from_secs(1) + self.draw_duration(&[5_000])).await;
         leader.restart();
     }
 }
 
-/// Waits until the log's files grow, or for `MAX_WAIT`.
-async fn await_append(node: &Machine, partition: &str) {
-    let deadline = clock::mono() + MAX_WAIT;
+/// Waits until the log's files grow, or for `max_wait`.
+async fn await_append(node: &Machine, partition: &str, max_wait: Duration) {
+    let deadline = clock::mono() + max_wait;
     let mut before = u64::MAX;
     while clock::mono() < deadline && !node.is_down() {
         let size = copies::size(node.id(), partition.to_owned()).await;

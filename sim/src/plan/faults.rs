@@ -65,8 +65,14 @@ pub(crate) enum Fault {
     Damage,
     /// The node's wall clock is set forward or back.
     ClockJump,
-    /// One connection between two brokers delivers nothing for a while, and then everything.
-    Delay,
+    /// One message, and what follows it on its connection, arrives late.
+    HeldMessage,
+    /// One message is lost with its connection.
+    DroppedMessage,
+    /// One fsync completes late.
+    HeldSync,
+    /// One file operation fails.
+    FailedOperation,
     /// A replica loses a log, and the partition's leader changes while the replica copies it again.
     Recopy,
     /// A leader is killed with records that no other replica has, and returns after the election.
@@ -81,7 +87,7 @@ pub(crate) enum Fault {
     EmptiedStore,
 }
 
-pub(crate) const FAULTS: [Fault; 26] = [
+pub(crate) const FAULTS: [Fault; 29] = [
     Fault::PowerCut,
     Fault::Kill,
     Fault::Terminate,
@@ -101,7 +107,10 @@ pub(crate) const FAULTS: [Fault; 26] = [
     Fault::NoDescriptors,
     Fault::Damage,
     Fault::ClockJump,
-    Fault::Delay,
+    Fault::HeldMessage,
+    Fault::DroppedMessage,
+    Fault::HeldSync,
+    Fault::FailedOperation,
     Fault::Recopy,
     Fault::StrandTail,
     Fault::Reassign,
@@ -135,7 +144,10 @@ impl Fault {
                 format!("stop {node} and corrupt its disk, if other replicas are complete")
             }
             Self::ClockJump => format!("the wall clock of {node} jumps"),
-            Self::Delay => format!("delay connections of {node}"),
+            Self::HeldMessage => format!("hold one message of {node}"),
+            Self::DroppedMessage => format!("drop one message of {node}"),
+            Self::HeldSync => format!("hold one fsync of {node}"),
+            Self::FailedOperation => format!("one file operation fails on {node}"),
             Self::Reassign => "reassign a partition".to_owned(),
             Self::ChangeVoter => format!("remove {node} from the voters, or add it"),
             Self::WrongStore => format!("restart {node} with another object store"),
@@ -167,6 +179,9 @@ impl Fault {
 
     /// True if it takes away what was not synced: nothing that a node which does not sync has promised to keep.
     pub(super) fn takes_unsynced(self) -> bool {
-        matches!(self, Self::PowerCut | Self::Blackout | Self::FailedSyncs)
+        matches!(
+            self,
+            Self::PowerCut | Self::Blackout | Self::FailedSyncs | Self::FailedOperation
+        )
     }
 }

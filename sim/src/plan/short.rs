@@ -1,15 +1,19 @@
-//! Short seeds: named sets of a few features, with the settings and faults that suit them. They use the same clients and checks as full
-//! seeds.
+//! Short seeds, the unit of the search: three brokers with a few features, short sessions and many brief faults. They use the same
+//! clients and checks as full seeds.
 
 use std::fmt;
 
 use clap::ValueEnum;
+use highwater_core::FlushPolicy;
 use highwater_io_sim::fault::DiskKnobs;
 
 use super::{Fault, Feature, Features, MAY_LAG_MS, Plan};
 use crate::exclusions::Exclusion;
 use crate::library::draw;
 use crate::nemesis::{CatchUpPlan, FailoverPlan, SlowPlan};
+
+/// The share of short seeds with three brokers and the default replication and flush settings. The others draw them as full seeds do.
+const DEFAULTS_PERCENT: u64 = 80;
 
 /// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read
 /// back and checked at the end.
@@ -86,7 +90,7 @@ impl Workload {
         }
     }
 
-    /// Returns the features that meet the workload's own in the broker. A long seed has each of them in a quarter of the cases.
+    /// Returns the features that meet the workload's own in the broker. A seed has each of them in a quarter of the cases.
     fn companions(self) -> &'static [Feature] {
         use Feature as F;
         match self {
@@ -138,10 +142,9 @@ impl Workload {
         ])
     }
 
-    /// Returns the workload that `--short` gives to a seed: each in turn. The last three are left out, so that recorded seeds keep theirs.
+    /// Returns the workload that `--short` gives to a seed: each in turn.
     pub(crate) fn of_seed(seed: u64) -> Self {
-        let mut all = Self::value_variants().to_vec();
-        all.retain(|workload| !matches!(workload, Self::Mirror | Self::Backup | Self::CatchUp));
+        let all = Self::value_variants();
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -155,34 +158,27 @@ impl fmt::Display for Workload {
 }
 
 impl Plan {
-    /// Draws a short seed. Its cluster settings and kinds of fault are drawn as for a full seed.
-    pub(crate) fn draw_short(workload: Workload, is_long: bool) -> Self {
+    pub(crate) fn draw_short(workload: Workload) -> Self {
         let mut features = Features::of(workload.features());
         features.set(
             Feature::Journal,
-            draw::percent(60) || features.has(Feature::Journal),
+            draw::percent(80) || features.has(Feature::Journal),
         );
         features.set(Feature::ThreadPools, draw::percent(50));
         features.set(
             Feature::Acls,
             draw::percent(20) && workload.has_revocable_readers(),
         );
-        for &feature in workload
-            .companions()
-            .iter()
-            .filter(|_| is_long && draw::percent(25))
-        {
+        for &feature in workload.companions().iter().filter(|_| draw::percent(25)) {
             features.set(feature, true);
         }
         let mut plan = Self::draw_with(features);
-        plan.topics.truncate(1);
-        plan.faults
-            .extend(vec![Fault::Partition; plan.faults.len().div_ceil(8)]);
+        plan.condense();
         match workload {
             Workload::Produce => {
-                plan.producers = 2;
+                (plan.producers, plan.pause_ms) = (2, 0..draw::pick(&[60, 300]));
                 // The journal takes no large writes, so both ways to commit alternate in one log.
-                if is_long && draw::percent(30) {
+                if draw::percent(20) {
                     (plan.record_bytes, plan.batch_records, plan.segment_bytes) =
                         (10_000, 30, 4 << 20);
                 }
@@ -192,10 +188,7 @@ impl Plan {
             Workload::Corruption => plan.favour_corruption(),
             Workload::Journal => plan.favour_replays(),
             Workload::Table => plan.favour_divergence(),
-            // The usual producer would take most of the time.
-            Workload::Mirror | Workload::Backup => {
-                (plan.pause_ms, plan.record_bytes, plan.batch_records) = (0..300, 0, 5)
-            }
+            Workload::Mirror | Workload::Backup => plan.record_bytes = 0,
             Workload::Expiry => plan.shorten_expiry(),
             Workload::Slow => plan.slow_down(SlowPlan::Failover(FailoverPlan::draw())),
             Workload::CatchUp => plan.limit_follower(CatchUpPlan::draw()),
@@ -203,12 +196,45 @@ impl Plan {
             Workload::Membership => {
                 plan.replicate_fully();
                 plan.faults.extend(
-                    [Fault::ChangeVoter, Fault::Damage].repeat(plan.faults.len().div_ceil(2)),
+                    [Fault::ChangeVoter, Fault::Damage].repeat(plan.faults.len().div_ceil(5)),
                 );
             }
             _ => {}
         }
         plan
+    }
+
+    /// Makes the cluster small and quick, and the faults frequent.
+    fn condense(&mut self) {
+        self.is_dense = true;
+        self.topics.truncate(1);
+        if draw::percent(DEFAULTS_PERCENT) {
+            self.brokers = 3 + usize::from(self.has(Feature::Moves));
+            (self.replication_factor, self.offsets_replication_factor) = (3, 3);
+            (self.min_insync_replicas, self.has_kafka_settings) = (2, false);
+            self.flush = FlushPolicy::Sync;
+        }
+        self.session_ms = draw::pick(&[600, 600, 1_200]);
+        self.heartbeat_ms = self.session_ms / 4;
+        self.call_limit_ms = self.call_limit_ms.min(5_000);
+        self.initial_delay_ms = self.initial_delay_ms.min(draw::pick(&[0, 500]));
+        for group in &mut self.groups {
+            group.session_ms = draw::pick(&[1_000, 2_000]);
+            group.rebalance_ms = draw::pick(&[600, 1_000, 3_000]);
+            group.life_ms = draw::pick(&[1_000, 4_000]);
+        }
+        // These wait until the cluster has healed.
+        if draw::percent(85) {
+            self.faults.retain(|fault| !fault.destroys_data());
+        }
+        let usual = [Fault::Partition, Fault::HeldMessage];
+        self.faults
+            .extend(usual.repeat(self.faults.len().div_ceil(8)));
+        self.fault_ms = 0..draw::pick(&[30, 100, 300]);
+        self.safety = draw::ms(2_000..12_000);
+        // Records and checkpoints take most of a seed's time, and a fault needs only a few of them.
+        self.pause_ms = 0..draw::pick(&[200, 500, 500]);
+        self.checkpoint_bytes = self.checkpoint_bytes.max(draw::pick(&[1, 500, 500]));
     }
 
     /// Uses three replicas, of which one may lose its disk.
@@ -232,7 +258,6 @@ impl Plan {
         } else {
             Fault::Recopy
         };
-        self.pause_ms = 0..150;
         self.segment_bytes = 512;
         self.record_bytes = 0;
         (self.compaction_ms, self.compaction_ratio) = (draw::pick(&[50, 500]), "0");
@@ -240,18 +265,19 @@ impl Plan {
         self.lazy_cleaner = Some(draw::below(3) as usize);
         self.replica_fetch_bytes = 100;
         self.aim_percent = 90;
-        self.faults.extend(vec![favoured; self.faults.len()]);
+        self.faults
+            .extend(vec![favoured; self.faults.len().div_ceil(3)]);
     }
 
     /// Makes half of the faults crashes. The records have similar sizes, so new journal frames often end where stale ones begin.
     fn favour_replays(&mut self) {
-        (self.record_bytes, self.batch_records, self.pause_ms) = (0, 1, 0..40);
+        (self.record_bytes, self.batch_records, self.pause_ms) = (0, 1, 0..80);
         (self.journal_bytes, self.segment_bytes) = (4 << 10, 128 << 10);
         let crashes = [Fault::PowerCut, Fault::Kill].repeat(self.faults.len().div_ceil(2));
         self.faults.extend(crashes);
     }
 
-    /// Makes half of the faults reassignments. The keyed topic is compacted quickly, so that an old copy of it would differ.
+    /// Makes a quarter of the faults reassignments. The keyed topic is compacted quickly, so that an old copy of it would differ.
     fn favour_reassignments(&mut self) {
         (self.groups[0].seats, self.record_bytes) = (1, 0);
         (
@@ -259,7 +285,8 @@ impl Plan {
             self.compaction_ratio,
             self.delete_retention_ms,
         ) = (50, "0", 0);
-        self.faults.extend(vec![Fault::Reassign; self.faults.len()]);
+        self.faults
+            .extend(vec![Fault::Reassign; self.faults.len().div_ceil(3)]);
     }
 
     /// Makes state expire after seconds. The usual producer is left out, because a fault may block it for longer than that.
@@ -271,7 +298,7 @@ impl Plan {
         if Exclusion::ExpiryWithWrongClocks.applies_if(true) {
             self.faults.retain(|fault| *fault != Fault::ClockJump);
         }
-        self.fault_ms = 1_000..6_000;
+        self.fault_ms = 0..1_000;
         self.safety = draw::ms(15_000..30_000);
     }
 
@@ -279,7 +306,7 @@ impl Plan {
     fn slow_down(&mut self, slow: SlowPlan) {
         let defaults = highwater::Settings::new(Default::default(), "");
         self.replicate_fully();
-        self.slow = Some(slow);
+        (self.slow, self.is_dense) = (Some(slow), false);
         // Any election in the stable phase counts as a false alarm.
         self.leader_rebalance_ms = None;
         self.use_default_timeouts();
@@ -303,12 +330,13 @@ impl Plan {
         (self.record_bytes, self.pause_ms) = (0, 0..300);
     }
 
-    /// Makes half of the faults disk corruption, in a cluster that can repair it. Few full seeds draw all of these settings.
+    /// Makes a quarter of the faults disk corruption, in a cluster that can repair it. Few full seeds draw all of these settings.
     fn favour_corruption(&mut self) {
         self.replicate_fully();
         self.scrub_ms = draw::pick(&[0, 2_000]);
         self.recovery_piece_bytes = self.recovery_piece_bytes.max(5_000);
 
-        self.faults.extend(vec![Fault::Damage; self.faults.len()]);
+        self.faults
+            .extend(vec![Fault::Damage; self.faults.len().div_ceil(3)]);
     }
 }

@@ -11,14 +11,13 @@ use super::{Fault, Feature, Plan, SITES, Workload};
 use crate::exclusions::Exclusion;
 use crate::library::replay::Script;
 use crate::library::{draw, timeline};
-use crate::probes::Aim;
 
 /// The indexes of the plan and of the list among a seed's streams.
 const PLAN_STREAM: u64 = 1 << 61;
 const STEPS_STREAM: u64 = PLAN_STREAM + 1;
 
-/// The share of long seeds that end with a disaster. They lack the final checks of their workloads.
-const DISASTER_PERCENT: u64 = 5;
+/// The share of short seeds that have one of the long recovery phases.
+const LONG_RECOVERY_PERCENT: u64 = 15;
 
 /// The share of seeds that keep their last faults for a while. Their groups have no further members afterwards.
 const HOLD_PERCENT: u64 = 35;
@@ -45,10 +44,6 @@ pub(crate) enum Step {
     Fault { at_ms: u64, fault: Fault, seed: u64 },
     /// A fault of the recovery phases.
     Recovery(Recovery, u64),
-    /// The fault phase is long.
-    Long,
-    /// A fault follows a probe, the first few times that a node reaches it.
-    Aim(Aim),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -71,10 +66,9 @@ pub(crate) enum Recovery {
     Disaster,
 }
 
-fn draw_plan(seed: u64, workload: Option<Workload>, is_long: bool) -> Plan {
+fn draw_plan(seed: u64, workload: Option<Workload>) -> Plan {
     Stream::new(seed, PLAN_STREAM).scope(|| {
-        let mut plan =
-            workload.map_or_else(Plan::draw, |workload| Plan::draw_short(workload, is_long));
+        let mut plan = workload.map_or_else(Plan::draw, Plan::draw_short);
         // Drawn last, so that the other draws of recorded seeds stay as they are.
         if workload.is_none() && plan.slow.is_none() && plan.expiry.is_none() && seed > FIXED_SEEDS
         {
@@ -87,9 +81,6 @@ fn draw_plan(seed: u64, workload: Option<Workload>, is_long: bool) -> Plan {
             Feature::DynamicConfigs,
             draw::percent(30) && plan.slow.is_none(),
         );
-        if is_long {
-            plan.lengthen();
-        }
         plan
     })
 }
@@ -100,10 +91,8 @@ pub(crate) struct Selection {
     pub(crate) seed: u64,
     /// `None` for a full seed.
     pub(crate) workload: Option<Workload>,
-    pub(crate) is_long: bool,
     /// The seed ends with a disaster, even if it would not draw one.
     pub(crate) forces_disaster: bool,
-    pub(crate) aim: Option<Aim>,
 }
 
 impl Selection {
@@ -111,9 +100,7 @@ impl Selection {
         Self {
             seed,
             workload: None,
-            is_long: false,
             forces_disaster: false,
-            aim: None,
         }
     }
 
@@ -121,35 +108,21 @@ impl Selection {
         let Self {
             seed,
             workload,
-            is_long,
             forces_disaster,
-            aim,
         } = self;
-        let plan = draw_plan(seed, workload, is_long);
-        let is_slow = plan.slow.is_some();
-        let allows_disaster =
-            !is_slow && !Exclusion::PowerLossWithoutFsync.applies_if(plan.flush == FlushPolicy::Os);
-        let mut steps = Stream::new(seed, STEPS_STREAM).scope(|| {
-            let mut steps = draw_steps(plan, is_long);
-            let is_drawn = draw::percent(DISASTER_PERCENT) && is_long;
-            let disaster = Step::Recovery(Recovery::Disaster, entropy::u64());
-            steps.extend((allows_disaster && (is_drawn || forces_disaster)).then_some(disaster));
-            let hold = Step::Recovery(Recovery::Hold, entropy::u64());
-            steps.extend((draw::percent(HOLD_PERCENT) && !is_slow).then_some(hold));
+        let plan = draw_plan(seed, workload);
+        let steps = Stream::new(seed, STEPS_STREAM).scope(|| {
+            let mut steps = draw_steps(&plan);
+            let phases = draw_recovery(&plan, forces_disaster).into_iter();
+            steps.extend(phases.map(|phase| Step::Recovery(phase, entropy::u64())));
             steps
         });
-        steps.extend(
-            is_long
-                .then_some(Step::Long)
-                .into_iter()
-                .chain(aim.map(Step::Aim)),
-        );
         let name = workload.map_or_else(|| FULL.to_owned(), |workload| workload.to_string());
         Script::new(&name, seed, steps)
     }
 }
 
-fn draw_steps(plan: Plan, is_long: bool) -> Vec<Step> {
+fn draw_steps(plan: &Plan) -> Vec<Step> {
     let mut steps = Vec::from_iter(plan.features.iter().map(Step::Feature));
     for site in (0..SITES.len()).filter(|_| draw::percent(25) && plan.slow.is_none()) {
         steps.push(Step::Buggify {
@@ -163,38 +136,61 @@ fn draw_steps(plan: Plan, is_long: bool) -> Vec<Step> {
     let mut at_ms = 0;
     while plan.slow.is_none() && Duration::from_millis(at_ms) < plan.safety {
         at_ms += draw::within(plan.fault_ms.clone());
-        // Without calm periods, a long seed would spend its time on elections, and its logs would stay short.
-        if is_long && draw::below(8_000) < plan.fault_ms.end.min(2_000) {
-            at_ms += draw::within(1_000..3_000);
-        }
         steps.push(Step::Fault {
             at_ms,
             fault: draw::pick(&faults),
             seed: entropy::u64(),
         });
     }
-    let chances = [
-        (Recovery::IsolateMinority, 100),
-        (Recovery::RestartOne, 30),
-        (Recovery::StayDead, 50),
-        (Recovery::Trial, 80),
-        (Recovery::RestartAll, 50),
-        (Recovery::Mistake, if plan.slow.is_none() { 30 } else { 0 }),
-    ];
-    for (fault, percent) in chances {
-        // Every seed checks that the whole cluster recovers. Long ones leave more of their time to faults.
-        let is_costly = matches!(
-            fault,
-            Recovery::IsolateMinority | Recovery::Trial | Recovery::Mistake
-        );
-        let percent = if is_long && is_costly {
-            percent / 2
-        } else {
-            percent
-        };
-        steps.extend(draw::percent(percent).then(|| Step::Recovery(fault, entropy::u64())));
-    }
     steps
+}
+
+/// Draws what follows the faults. Every seed checks that the whole cluster recovers.
+fn draw_recovery(plan: &Plan, forces_disaster: bool) -> Vec<Recovery> {
+    use Recovery as R;
+    let mut phases = Vec::new();
+    if !plan.is_dense {
+        let chances = [
+            (R::IsolateMinority, 70),
+            (R::Trial, 70),
+            (R::Mistake, 30),
+            (R::Disaster, 5),
+        ];
+        phases.extend(
+            chances
+                .iter()
+                .filter(|it| draw::percent(it.1))
+                .map(|it| it.0),
+        );
+    } else if draw::percent(LONG_RECOVERY_PERCENT) {
+        phases.push(draw::pick(&[
+            R::IsolateMinority,
+            R::Trial,
+            R::Trial,
+            R::Mistake,
+            R::Mistake,
+            R::Disaster,
+        ]));
+    }
+    let chances = [
+        (R::Hold, HOLD_PERCENT),
+        (R::RestartOne, 30),
+        (R::StayDead, 50),
+        (R::RestartAll, 30),
+    ];
+    phases.extend(
+        chances
+            .iter()
+            .filter(|it| draw::percent(it.1))
+            .map(|it| it.0),
+    );
+    phases.extend(forces_disaster.then_some(R::Disaster));
+    phases.retain(|phase| match phase {
+        R::Hold | R::Mistake | R::Disaster if plan.slow.is_some() => false,
+        R::Disaster => !Exclusion::PowerLossWithoutFsync.applies_if(plan.flush == FlushPolicy::Os),
+        _ => true,
+    });
+    phases
 }
 
 impl Script<Step> {
@@ -214,7 +210,6 @@ impl Script<Step> {
             self.seed,
             self.workload()
                 .expect("the script was checked when it was loaded"),
-            self.steps.contains(&Step::Long),
         );
         for &feature in Feature::ALL {
             plan.features

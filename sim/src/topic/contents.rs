@@ -13,6 +13,7 @@ use highwater_io_sim::clock;
 
 use super::{Row, Rows};
 use crate::events::{self, Kind};
+use crate::exclusions::Exclusion;
 use crate::library::draw;
 use crate::plan::{Feature, Features};
 
@@ -171,21 +172,27 @@ impl Contents {
                 format!("{other:?} and {id:?} are both at {offset}"),
             );
         }
-        match *sent.offset.get_or_insert(offset) {
-            first if first == offset => Ok(()),
-            first => {
-                // A replica that starts after a deleted row cannot recognise its retry. Only the retry counts from then on.
-                let (deleted, retried) = (first.min(offset), first.max(offset));
-                let between = (partition, deleted + 1)..=(partition, retried);
-                if sent.transaction.is_some() || self.empty_starts.range(between).next().is_none() {
-                    let what = format!("{id:?} is at {first} and at {offset}");
-                    return violation("duplicate", partition, what);
-                }
-                sent.offset = Some(retried);
-                self.log.remove(&(partition, deleted));
-                Ok(())
-            }
+        let first = *sent.offset.get_or_insert(offset);
+        let (deleted, retried) = (first.min(offset), first.max(offset));
+        let is_retry = first != offset
+            && sent.transaction.is_none()
+            && (self
+                .empty_starts
+                .range((partition, deleted + 1)..=(partition, retried))
+                .next())
+            .is_some();
+        if Exclusion::RetryAcrossEmptyStart.applies_if(is_retry) {
+            // Only the retry counts from now on.
+            sent.offset = Some(retried);
+            self.log.remove(&(partition, deleted));
+        } else if first != offset {
+            return violation(
+                "duplicate",
+                partition,
+                format!("{id:?} is at {first} and at {offset}"),
+            );
         }
+        Ok(())
     }
 
     pub(crate) fn on_empty_start(&mut self, partition: i32, start: Offset) {
@@ -219,7 +226,11 @@ impl Contents {
     }
 
     pub(crate) fn check_start(&self, partition: i32, start: Offset) -> Result<(), Violation> {
+        let is_known = self.requested_start(partition) == Offset::MAX
+            || !self.has_retention
+                && !(self.retention_ms.is_some() && self.features.has(Feature::Compacted));
         match self.max_start(partition) {
+            _ if Exclusion::UnknownRetention.applies_if(!is_known) => Ok(()),
             max if start > max => violation(
                 "log-start",
                 partition,
@@ -326,10 +337,13 @@ impl Contents {
     ) -> Result<(), Violation> {
         let Scan { offsets, rows, .. } = scan;
         for (offset, sent, fate) in self.placed(partition, offsets.clone()) {
+            let is_required = (required.get(&offset)).is_some_and(|it| {
+                !Exclusion::UnseenSuccessor.applies_if(sent_count > it.until_sent)
+            });
             if rows.binary_search_by_key(&offset, |(at, _)| *at).is_ok() {
                 continue;
             }
-            if (required.get(&offset)).is_some_and(|it| sent_count <= it.until_sent) {
+            if is_required {
                 let property = if sent.is_acked {
                     "acked-survive"
                 } else {
@@ -424,10 +438,22 @@ impl Contents {
         found: Option<(i64, Offset)>,
     ) -> Result<(), Violation> {
         let passed = self.max_start(partition)..found.map_or(floor, |(_, offset)| offset);
-        let has_missed = !self.features.has(Feature::Compacted)
-            && self
-                .placed(partition, passed)
-                .any(|(_, sent, _)| sent.row.timestamp >= time);
+        let may_be_compacted = |&(offset, sent, fate): &(Offset, &Sent, Fate)| {
+            let supersedes = |other: &Sent| {
+                (other.partition, other.row.key) == (partition, sent.row.key)
+                    && other.offset.is_none_or(|at| at > offset)
+            };
+            self.features.has(Feature::Compacted)
+                && (fate != Fate::Committed
+                    || sent.row.len.is_none()
+                    || self.sent.values().any(supersedes))
+        };
+        let matches = Vec::from_iter(
+            self.placed(partition, passed)
+                .filter(|it| it.1.row.timestamp >= time),
+        );
+        let has_missed = !matches.iter().all(may_be_compacted);
+        Exclusion::SupersededMatch.applies_if(!matches.is_empty() && !has_missed);
         let is_wrong = found.is_some_and(|(timestamp, offset)| {
             timestamp < time
                 || self

@@ -1,10 +1,8 @@
 //! The ends of partitions that clients have seen.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use highwater_core::{Epoch, Offset};
-use highwater_io_sim::clock;
 
 /// The greatest high watermark of each partition, by the leader epoch in which it was reported, if that is known.
 #[derive(Debug, Default)]
@@ -32,28 +30,5 @@ impl HighWatermarks {
     fn between(&self, partition: i32, first: Option<Epoch>, last: Epoch) -> Offset {
         let seen = self.0.range((partition, first)..=(partition, Some(last)));
         seen.map(|(_, end)| *end).max().unwrap_or(0)
-    }
-}
-
-/// Something that only grows, and since when it is how great.
-#[derive(Debug, Default)]
-pub(crate) struct Ends(Vec<(Duration, Offset)>);
-
-impl Ends {
-    /// It is at least `end` from now on.
-    pub(crate) fn rise(&mut self, end: Offset) {
-        if end > self.greatest() {
-            self.0.push((clock::mono(), end));
-        }
-    }
-
-    pub(crate) fn greatest(&self) -> Offset {
-        self.0.last().map_or(0, |&(_, end)| end)
-    }
-
-    /// What it was at an instant.
-    pub(crate) fn before(&self, instant: Duration) -> Offset {
-        let after = self.0.partition_point(|&(since, _)| since <= instant);
-        self.0[..after].last().map_or(0, |&(_, end)| end)
     }
 }

@@ -19,6 +19,7 @@ use session::Session;
 use super::{Signal, quotas};
 use crate::client::Client;
 use crate::events;
+use crate::exclusions::Exclusion;
 use crate::library::draw;
 use crate::plan::{Feature, rack};
 
@@ -35,7 +36,9 @@ pub(super) type Consumed = BTreeMap<i32, Range<Offset>>;
 #[derive(Clone, Copy)]
 struct Expected {
     is_leader: bool,
-    /// The leader's epoch, if the request fences other epochs, and the greatest high watermark that it had reported. A new leader's may be
+    /// The request's leader epoch, if its version has one.
+    requested: Option<i32>,
+    /// The leader's epoch, and the greatest high watermark that it had reported. A new leader's may be
     /// behind its predecessor's for a while.
     floor: Option<(i32, Offset)>,
 }
@@ -93,12 +96,7 @@ impl Consumer {
             if !is_idle {
                 events::effect(Feature::Consumers);
             }
-            clock::sleep(
-                self.client
-                    .world
-                    .pause(draw::ms(0..if is_idle { 200 } else { 20 })),
-            )
-            .await;
+            clock::sleep(draw::ms(0..if is_idle { 200 } else { 40 })).await;
         }
         for partition in Vec::from_iter(self.positions.keys().copied()) {
             while !matches!(self.client.end(partition).await, Ok(Ok(end)) if end <= self.positions[&partition].end)
@@ -210,7 +208,7 @@ impl Consumer {
             topic
                 .partitions
                 .iter()
-                .map(|row| (row.partition, self.expect(row, version))),
+                .map(|row| (row.partition, self.expect(address, row, version))),
         );
         request.rack_id = self
             .rack
@@ -238,13 +236,23 @@ impl Consumer {
             .flat_map(|topic| topic.partitions)
         {
             let partition = row.partition_index;
-            let Some(&expected) = expected.get(&partition) else {
+            let Some(&(mut expected)) = expected.get(&partition) else {
                 self.violate(
                     "malformed-answer",
                     format!("partition {partition} was not requested"),
                 );
                 continue;
             };
+            if expected.is_leader {
+                let epoch = self
+                    .client
+                    .expected_epoch(address, partition, expected.requested);
+                if Exclusion::UnknownEpoch
+                    .applies_if(epoch.is_none() || epoch != expected.floor.map(|it| it.0))
+                {
+                    expected.floor = None;
+                }
+            }
             if row.error_code != 0 {
                 if !self
                     .recover(address, partition, expected, row.error_code)
@@ -268,13 +276,15 @@ impl Consumer {
         }
     }
 
-    fn expect(&self, row: &FetchPartition, version: i16) -> Expected {
+    fn expect(&self, address: &str, row: &FetchPartition, version: i16) -> Expected {
         let is_leader = !self.followers.contains_key(&row.partition);
-        let epoch = self.client.world.epoch(
-            row.current_leader_epoch,
-            is_leader && version >= FETCH_EPOCHS,
-        );
+        let requested = (version >= FETCH_EPOCHS).then_some(row.current_leader_epoch);
+        let epoch = (self
+            .client
+            .expected_epoch(address, row.partition, requested))
+        .filter(|_| is_leader);
         Expected {
+            requested,
             is_leader,
             floor: epoch.map(|epoch| {
                 (

@@ -196,7 +196,7 @@ impl Writer {
     pub(crate) async fn run(mut self, finish: &Signal) {
         while !finish.is_told() {
             let pause = draw::ms(self.pause_ms.clone());
-            clock::sleep(self.client.world.pause(pause)).await;
+            clock::sleep(pause).await;
             match self.transaction().await {
                 Ok(()) => self.client.world.got_on(),
                 Err(stop) => self.stopped(&stop).await,

@@ -78,7 +78,7 @@ impl Plain {
             }
             let pause = draw::ms(self.pause_ms.clone());
             let sent = Duration::from_millis(std::mem::take(&mut self.sent_bytes) / BYTES_PER_MS);
-            clock::sleep(self.client.world.pause(pause.max(sent))).await;
+            clock::sleep(pause.max(sent)).await;
         }
     }
 

@@ -188,7 +188,7 @@ impl Producer {
                     continue;
                 }
             }
-            let pause = self.client.world.pause(draw::ms(self.pause_ms.clone()));
+            let pause = draw::ms(self.pause_ms.clone());
             tokio::select! {
                 biased;
                 answered = self.answers.1.recv() => {

@@ -8,7 +8,7 @@ use crate::library::draw;
 
 /// Asks until told to finish. That ends do not go back is judged from what it was told.
 pub(crate) async fn run(mut client: Client, finish: Signal) {
-    let pause_ms = draw::pick(&[5, 50, 500]);
+    let pause_ms = draw::pick(&[30, 100, 500]);
     while !finish.is_told() {
         let partition = client.topic.draw_partition();
         let time = draw::percent(20)
@@ -27,6 +27,6 @@ pub(crate) async fn run(mut client: Client, finish: Signal) {
             "{} asks {partition} for {time:?}: {told:?}",
             client.name
         ));
-        clock::sleep(client.world.pause(draw::ms(1..pause_ms + 1))).await;
+        clock::sleep(draw::ms(1..pause_ms + 1)).await;
     }
 }

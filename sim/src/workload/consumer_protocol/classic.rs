@@ -25,6 +25,7 @@ pub(super) async fn run(mut process: Process<'_>) {
     while !process.stop.is_told() {
         process.find_coordinator().await;
         let outcome = consume_one_generation(&mut process).await;
+        process.reading.forget_positions();
         let Process {
             shared, client, me, ..
         } = &process;
@@ -100,7 +101,9 @@ async fn consume_one_generation(process: &mut Process<'_>) -> Told<()> {
     let shares = highwater_client::share(&synced.assignment).into_iter();
     let owned = BTreeSet::from_iter(shares.flat_map(|(_, partitions)| partitions));
     process.holder.renew(&process.client, &process.me, sent);
-    process.holder.hold(&process.client, owned.iter().copied());
+    process
+        .holder
+        .hold(&process.client, &process.me, owned.iter().copied());
     ownership.granted(&process.client.world, &process.me, &owned);
     ownership.holds(process.slot, Some((process.me.generation, owned.clone())));
     while !process.stop.is_told() && count == topic.partition_count() {

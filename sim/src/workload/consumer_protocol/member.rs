@@ -206,7 +206,7 @@ impl Member<'_> {
             Some(left) => self.revocation_rounds = left,
             None => self.owned.clone_from(&self.assigned),
         }
-        holder.hold(client, self.owned.iter().copied());
+        holder.hold(client, me, self.owned.iter().copied());
         if has_nothing_to_revoke {
             holder.renew(client, me, sent);
         }

@@ -48,7 +48,7 @@ impl ConsumerProtocolPlan {
     pub(crate) fn draw() -> Self {
         Self {
             slots: draw::within(2..4),
-            session_ms: draw::pick(&[2_000, 4_000]),
+            session_ms: draw::pick(&[1_000, 2_000]),
             heartbeat_ms: draw::pick(&[100, 300]),
             life_ms: draw::pick(&[1_000, 4_000]),
             classic_percent: draw::pick(&[0, 0, 30, 70]),
@@ -75,7 +75,6 @@ impl ConsumerProtocolPlan {
         } else {
             config.consumer_groups.session_timeout_ms = self.session_ms;
             config.consumer_groups.heartbeat_interval_ms = self.heartbeat_ms;
-            config.group_min_session_timeout_ms = self.session_ms as i32;
         }
     }
 }
@@ -204,14 +203,12 @@ pub(crate) async fn supervise(shared: Shared, mut client: Client, drain: Signal)
     }
     loop {
         _ = client.find_coordinator(&book.name).await;
-        if let Ok(Ok(offsets)) = client
-            .committed(&book.name, &Vec::from_iter(0..count))
+        if let Ok(Ok(offsets)) = book
+            .fetch_offsets(&mut client, &Vec::from_iter(0..count))
             .await
+            && reached(&mut client, &offsets).await
         {
-            book.told(&Default::default(), &offsets);
-            if reached(&mut client, &offsets).await {
-                return shared.done.tell();
-            }
+            return shared.done.tell();
         }
         clock::sleep(BACKOFF).await;
     }

@@ -7,6 +7,7 @@ use highwater_core::wire::Str;
 
 use crate::client::Client;
 use crate::client::groups::Membership;
+use crate::workload::groups::Book;
 use crate::world::World;
 
 /// A handle to the group's history.
@@ -19,7 +20,6 @@ struct State {
     grants: BTreeMap<(i32, i32), BTreeMap<Str, Str>>,
     /// By slot: the epoch and the partitions of its member, if it has joined.
     holdings: BTreeMap<u64, (i32, BTreeSet<i32>)>,
-    commits: u64,
 }
 
 impl Ownership {
@@ -55,6 +55,7 @@ impl Ownership {
     pub(super) async fn commit(
         &self,
         client: &mut Client,
+        book: &Book,
         me: &Membership,
         partitions: &BTreeMap<i32, i64>,
     ) {
@@ -69,10 +70,11 @@ impl Ownership {
             let (&(_, epoch), _) = later.find(|(_, members)| !members.contains_key(&me.id))?;
             Some((partition, epoch))
         });
-        if !matches!(client.commit_partitions(me, partitions).await, Ok(Ok(()))) {
-            return;
+        match client.commit_partitions(me, partitions).await {
+            Ok(Ok(())) => book.acked(partitions),
+            Ok(Err(_)) => return,
+            Err(_) => return book.on_unanswered(partitions),
         }
-        self.state().commits += 1;
         if let Some((partition, epoch)) = successor {
             let what = format!(
                 "{} committed for partition {partition} with epoch {}, after another member got it in epoch {epoch}",
@@ -104,10 +106,8 @@ impl Ownership {
         ))
     }
 
-    /// Returns the number of epochs in which partitions were assigned, and of acknowledged commits.
-    pub(crate) fn counts(&self) -> (u64, u64) {
-        let state = self.state();
-        let epochs = BTreeSet::from_iter(state.grants.keys().map(|(_, epoch)| epoch));
-        (epochs.len() as u64, state.commits)
+    /// Returns the number of epochs in which partitions were assigned.
+    pub(crate) fn rebalances(&self) -> u64 {
+        BTreeSet::from_iter(self.state().grants.keys().map(|(_, epoch)| epoch)).len() as u64
     }
 }

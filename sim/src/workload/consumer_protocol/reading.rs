@@ -29,25 +29,28 @@ impl Reading {
             offsets: BTreeMap::new(),
         }
     }
+
+    /// Starts from the group's offsets again, because another member may have had the partitions meanwhile.
+    pub(super) fn forget_positions(&mut self) {
+        self.started.clear();
+    }
 }
 
 impl Process<'_> {
     /// Fetches and processes records until there are none, or it is time for a heartbeat.
     pub(super) async fn consume(&mut self, owned: &BTreeSet<i32>) {
         let (book, reading) = (&self.shared.book, &mut self.reading);
-        if owned.is_empty() {
-            return reading.started.clear();
-        }
         if reading.started != *owned {
-            let Ok(Ok(starts)) = self
-                .client
-                .committed(&book.name, &Vec::from_iter(owned.iter().copied()))
-                .await
-            else {
+            reading.started.clear();
+        }
+        if owned.is_empty() {
+            return;
+        }
+        if reading.started.is_empty() {
+            let partitions = Vec::from_iter(owned.iter().copied());
+            let Ok(Ok(starts)) = book.fetch_offsets(&mut self.client, &partitions).await else {
                 return;
             };
-            // These members retry commits under one id, so a late commit may move the group back. There is no floor.
-            book.told(&BTreeMap::new(), &starts);
             reading.consumer.seek(&starts);
             reading.offsets.extend(starts);
             reading.started.clone_from(owned);
@@ -71,7 +74,11 @@ impl Process<'_> {
         }
     }
 
+    /// Commits what it has processed of these partitions, unless it does not know yet where the group is.
     pub(super) async fn commit(&mut self, generation: i32, partitions: &BTreeSet<i32>) {
+        if self.reading.started.is_empty() && generation == self.me.generation {
+            return;
+        }
         let mut offsets = self.reading.offsets.clone();
         offsets.retain(|partition, _| partitions.contains(partition));
         let me = Membership {
@@ -80,7 +87,7 @@ impl Process<'_> {
         };
         self.shared
             .ownership
-            .commit(&mut self.client, &me, &offsets)
+            .commit(&mut self.client, &self.shared.book, &me, &offsets)
             .await;
     }
 }

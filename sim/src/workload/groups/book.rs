@@ -1,6 +1,6 @@
 //! What is known of a group from its members: who owned what, what was committed, processed and begun at.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -14,7 +14,9 @@ use highwater_io_sim::clock;
 
 use super::holders::Holders;
 use crate::client::Client;
-use crate::topic::{Ends, Topic};
+use crate::client::groups::Told;
+use crate::exclusions::Exclusion;
+use crate::topic::Topic;
 use crate::world::World;
 
 /// A handle to the shared book of one group.
@@ -33,7 +35,9 @@ struct State {
     /// By partition.
     deliveries: BTreeMap<i32, Delivery>,
     /// By partition: the greatest commit that was acknowledged.
-    committed: BTreeMap<i32, Ends>,
+    committed: BTreeMap<i32, Offset>,
+    /// The partitions and offsets of the commits that may still take effect.
+    unanswered: BTreeSet<(i32, Offset)>,
     tenures: Vec<Tenure>,
     /// By seat: the generation of the member that sits there, while it is one of the group.
     seats: BTreeMap<u64, i32>,
@@ -64,7 +68,7 @@ impl Book {
             world: world.clone(),
             name: name.into(),
             topic: world.draw_topic(),
-            holders: Holders::default(),
+            holders: Holders::of(name),
             commits_after,
             state: Arc::default(),
         }
@@ -79,21 +83,16 @@ impl Book {
         self.commits_after
     }
 
-    /// The greatest commit of each partition that was acknowledged so long ago that nobody may be unaware of it any more.
-    pub(crate) fn floors(&self) -> BTreeMap<i32, Offset> {
-        let before = self.world.before_leases();
-        let state = self.state();
-        let committed = state.committed.iter();
-        committed
-            .map(|(&partition, ends)| (partition, ends.before(before)))
-            .collect()
-    }
-
     /// The greatest generation that a member was given an assignment of.
     pub(crate) fn generation(&self) -> i32 {
         let state = self.state();
         let generations = state.tenures.iter().map(|tenure| tenure.generation);
         generations.max().unwrap_or(0)
+    }
+
+    /// A commit has had no response, and its member goes on under the same id.
+    pub(crate) fn on_unanswered(&self, offsets: &BTreeMap<i32, Offset>) {
+        self.state().unanswered.extend(offsets.clone());
     }
 
     /// Commits were acknowledged.
@@ -103,8 +102,8 @@ impl Book {
         let mut further = false;
         for (&partition, &offset) in offsets {
             let known = state.committed.entry(partition).or_default();
-            further |= offset > known.greatest();
-            known.rise(offset);
+            further |= offset > *known;
+            *known = offset.max(*known);
         }
         drop(state);
         if further {
@@ -112,9 +111,18 @@ impl Book {
         }
     }
 
-    /// The group was said to be at `offsets`, when it had been known to be at `floors`.
-    pub(crate) fn told(&self, floors: &BTreeMap<i32, Offset>, offsets: &BTreeMap<i32, Offset>) {
-        for (&partition, &offset) in offsets {
+    /// Fetches the group's offsets. They must include each commit that was acknowledged before.
+    pub(crate) async fn fetch_offsets(
+        &self,
+        client: &mut Client,
+        partitions: &[i32],
+    ) -> Told<BTreeMap<i32, Offset>> {
+        let floors = self.state().committed.clone();
+        let is_deposed = !self
+            .world
+            .is_latest_coordinator(&client.coordinator(), &self.name);
+        let told = client.committed(&self.name, partitions).await?;
+        for (&partition, &offset) in told.iter().flatten() {
             let end = self.topic.high_watermarks().greatest(partition);
             if offset > end {
                 let what = format!(
@@ -123,11 +131,19 @@ impl Book {
                 );
                 self.world.violate("commit-beyond-end", what);
             }
-            let floor = floors.get(&partition).copied().unwrap_or(0);
-            let mut state = self.state();
+            let (mut floor, mut state) =
+                (floors.get(&partition).copied().unwrap_or(0), self.state());
+            let is_late = offset < floor && state.unanswered.contains(&(partition, offset));
+            if Exclusion::DeposedCoordinator.applies_if(is_deposed) {
+                floor = 0;
+            } else if Exclusion::LateCommit.applies_if(is_late) {
+                floor = offset;
+                state.committed.insert(partition, offset);
+            }
             let delivery = state.deliveries.entry(partition).or_default();
             delivery.starts.push((floor, offset.max(0)));
         }
+        Ok(told)
     }
 
     /// Records were handed to the application.
@@ -183,21 +199,6 @@ impl Book {
             "group {name} accepted a {request} of generation {generation}, which has ended"
         );
         self.world.violate("fencing", what);
-    }
-
-    /// As [`Self::on_stale_request`]. A coordinator that is loading confirms every heartbeat, as Kafka's does, so this counts only if it
-    /// had loaded the group at `loaded_at`, and has not begun again.
-    pub(crate) fn on_stale_heartbeat(
-        &self,
-        coordinator: &str,
-        generation: i32,
-        loaded_at: Option<Duration>,
-    ) {
-        if loaded_at
-            .is_some_and(|at| (self.world).has_coordinated_since(coordinator, &self.name, at))
-        {
-            self.on_stale_request("heartbeat", generation);
-        }
     }
 
     /// The member of a seat is not one of the group now, or does not know.

@@ -15,6 +15,7 @@ use super::book::Book;
 use super::holders::Holder;
 use crate::client::groups::{Membership, Told};
 use crate::events;
+use crate::exclusions::Exclusion;
 use crate::library::draw;
 use crate::plan::{Feature, GroupPlan};
 use crate::workload::Signal;
@@ -142,7 +143,8 @@ impl Member {
         self.find().await?;
         let floor = self.book.generation();
         let own = self.join().await?;
-        self.holder.hold(&self.consumer.client, own.iter().copied());
+        self.holder
+            .hold(&self.consumer.client, &self.me, own.iter().copied());
         self.note(format_args!(
             "owns {own:?} in generation {}",
             self.me.generation
@@ -251,12 +253,12 @@ impl Member {
 
     /// Asks where to begin.
     async fn begin(&mut self, own: &[i32]) -> Result<(), Trouble> {
-        let group = self.me.group.clone();
-        let floors = self.book.floors();
-        let told = self.consumer.client.committed(&group, own).await;
+        let told = self
+            .book
+            .fetch_offsets(&mut self.consumer.client, own)
+            .await;
         let starts = self.take("offsets", told)?;
         self.note(format_args!("begins at {starts:?}"));
-        self.book.told(&floors, &starts);
         self.consumer.seek(&starts);
         Ok(())
     }
@@ -328,7 +330,7 @@ impl Member {
     /// Sleeps now and then, be it until all believe that it is dead.
     async fn doze(&self) {
         if !self.seat.awake.is_told() && draw::percent(2) {
-            clock::sleep(draw::ms(100..12_000)).await;
+            clock::sleep(draw::ms(100..2 * self.me.session_ms as u64)).await;
         }
     }
 
@@ -369,41 +371,32 @@ impl Member {
             generation: self.me.generation - 1,
             ..self.me.clone()
         };
-        // A coordinator that was deposed and does not know may answer what needs no commit.
-        let deeds = if self.book.world.is_certain() { 3 } else { 1 };
-        let client = &mut self.consumer.client;
-        let (deed, told) = match draw::below(deeds) {
-            1 => ("sync", {
-                let synced = client.sync_group(&asleep, Vec::new()).await;
-                synced.map(|synced| told(synced.error_code))
-            }),
-            2 => return self.send_stale_heartbeat(&asleep).await,
-            _ => ("commit", client.commit(&asleep, &self.processed).await),
-        };
-        self.note(format_args!("as a zombie, {deed}: {told:?}"));
-        if let Ok(Ok(())) = told {
-            self.book.on_stale_request(deed, asleep.generation);
-        }
-    }
-
-    /// Sends a heartbeat of an ended generation, after a commit whose rejection shows whether the coordinator has loaded the group.
-    async fn send_stale_heartbeat(&mut self, stale: &Membership) {
         let (client, sent) = (&mut self.consumer.client, clock::mono());
-        let committed = client.commit(stale, &self.processed).await;
-        let told = client.heartbeat(stale).await;
-        let coordinator = client.coordinator();
-        self.note(format_args!(
-            "as a zombie, commit: {committed:?}, heartbeat: {told:?}"
-        ));
-        let loaded_at = match committed {
-            Ok(Ok(())) => return self.book.on_stale_request("commit", stale.generation),
-            Ok(Err(code)) => (code == ErrorCode::IllegalGeneration.code()
-                || code == ErrorCode::UnknownMemberId.code())
-            .then_some(sent),
-            Err(_) => None,
-        };
-        if let Ok(Ok(())) = told {
-            (self.book).on_stale_heartbeat(&coordinator, stale.generation, loaded_at);
+        let (world, coordinator) = (client.world.clone(), client.coordinator());
+        let mut request = ("commit", client.commit(&asleep, &self.processed).await);
+        // This rejection shows that the coordinator has loaded the group. The other requests need no commit.
+        let fenced =
+            [ErrorCode::IllegalGeneration, ErrorCode::UnknownMemberId].map(|it| Err(it.code()));
+        let mut is_checked = true;
+        if request.1.as_ref().is_ok_and(|told| fenced.contains(told)) {
+            request = match draw::percent(50) {
+                true => ("heartbeat", client.heartbeat(&asleep).await),
+                false => (
+                    "sync",
+                    client
+                        .sync_group(&asleep, Vec::new())
+                        .await
+                        .map(|it| told(it.error_code)),
+                ),
+            };
+            is_checked = world.has_coordinated_since(&coordinator, &asleep.group, sent);
+        }
+        self.note(format_args!("as a zombie: {request:?}"));
+        if let (name, Ok(told)) = request
+            && !Exclusion::UncheckedConfirmation.applies_if(!is_checked)
+            && told.is_ok()
+        {
+            self.book.on_stale_request(name, asleep.generation);
         }
     }
 

@@ -2,7 +2,7 @@
 
 mod assign;
 mod book;
-mod holders;
+pub(crate) mod holders;
 mod member;
 
 use std::collections::BTreeMap;
@@ -95,7 +95,7 @@ async fn end_of_life(stages: &Stages, life: Duration, dies: bool, leave: &Signal
 /// Asks again and again where the group is, and brings it to its end: all members in one generation, and all that
 /// was produced committed.
 pub(crate) async fn observe(mut client: Client, plan: GroupPlan, book: Book, stages: Stages) {
-    let pause_ms = draw::pick(&[5, 50, 500]);
+    let pause_ms = draw::pick(&[30, 100, 500]);
     let group = book.name.clone();
     let mut found = false;
     loop {
@@ -105,22 +105,20 @@ pub(crate) async fn observe(mut client: Client, plan: GroupPlan, book: Book, sta
         let drained = stages.drain.is_told();
         let settled = drained && book.is_stable(plan.seats);
         let all = Vec::from_iter(0..book.topic.partition_count());
-        let floors = book.floors();
-        let told = client.committed(&group, &all).await;
+        let told = book.fetch_offsets(&mut client, &all).await;
         book.world
             .note(format_args!("{} observes {told:?}", client.name));
         found &= matches!(told, Ok(Ok(_)));
-        if let Ok(Ok(offsets)) = told {
-            book.told(&floors, &offsets);
-            if settled && reached(&mut client, &offsets).await {
-                if draw::percent(10) {
-                    rests(&book, plan.session_ms).await;
-                }
-                stages.over.tell();
-                return;
+        if let Ok(Ok(offsets)) = told
+            && settled
+            && reached(&mut client, &offsets).await
+        {
+            if draw::percent(10) {
+                rests(&book, plan.session_ms).await;
             }
+            return stages.over.tell();
         }
-        clock::sleep(book.world.pause(draw::ms(1..pause_ms + 1))).await;
+        clock::sleep(draw::ms(1..pause_ms + 1)).await;
     }
 }
 

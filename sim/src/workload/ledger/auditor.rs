@@ -120,7 +120,7 @@ impl Auditor {
                 .await;
         }
         while !drain.is_told() {
-            clock::sleep(self.reader.client.world.pause(draw::ms(1..100))).await;
+            clock::sleep(draw::ms(1..200)).await;
             for partition in 0..PARTITIONS {
                 let (mut read, mut next) = self.shared.take_read(partition);
                 let failed = self

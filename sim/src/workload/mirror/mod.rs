@@ -19,6 +19,7 @@ use madsim::task::JoinHandle;
 use super::Signal;
 use super::application::create_topic;
 use crate::events;
+use crate::exclusions::Exclusion;
 use crate::library::{draw, timeline};
 use crate::plan::Feature;
 use crate::world::World;
@@ -244,9 +245,13 @@ impl Move {
             let result = Box::pin(way.finish(draw::ms(1..1_500))).await;
             timeline::note(format_args!("the way back: {result:?}"));
             others.iter().for_each(JoinHandle::abort);
+            let has_diverged = result
+                .as_ref()
+                .is_err_and(|error| error.kind == Kind::Diverged);
+            Exclusion::RepeatedMarker.applies_if(has_diverged);
             match result {
                 Ok(left) if left.is_empty() && way.topics().len() == TOPICS.len() => return true,
-                Err(error) if error.kind == Kind::Diverged => {
+                Err(error) if has_diverged => {
                     // The return to preferred leaders moves a coordinator even after the last fault.
                     let may_shift = calm_since.is_none_or(events::has_loaded_transactions_since);
                     self.checker

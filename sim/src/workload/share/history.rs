@@ -16,6 +16,7 @@ use highwater_io_sim::clock;
 use super::SharePlan;
 use crate::client::Client;
 use crate::events;
+use crate::exclusions::Exclusion;
 use crate::library::cluster::lock;
 use crate::topic::Row;
 use crate::world::World;
@@ -91,7 +92,7 @@ impl History {
     }
 
     pub(super) fn delivered(&self, client: &Client, plan: &SharePlan, delivery: &Delivery) {
-        if self.is_unknown(delivery.partition) {
+        if Exclusion::UnknownShareReset.applies_if(self.is_unknown(delivery.partition)) {
             return;
         }
         self.first_added
@@ -209,9 +210,9 @@ impl History {
     ) {
         let partition = format!("{}-{}", client.topic.name, delivery.partition);
         // A deposed leader still delivers, until its successor's load ends its locks.
-        if client.world.is_latest_leader(address, &partition)
-            && self.could_rely_on_lock(delivery, events::last_interruption(&partition))
-        {
+        let could_rely = client.world.is_latest_leader(address, &partition)
+            && self.could_rely_on_lock(delivery, events::last_interruption(&partition));
+        if !Exclusion::LockInterrupted.applies_if(!could_rely) {
             let expiry = delivery.requested + Duration::from_millis(plan.lock_ms.into());
             self.check_one_holder(&client.world, delivery, sent.min(expiry));
         }
@@ -232,7 +233,7 @@ impl History {
         sent: Duration,
     ) {
         let position = delivery.position();
-        if self.is_unknown(delivery.partition) {
+        if Exclusion::LockInterrupted.applies_if(self.is_unknown(delivery.partition)) {
             self.finished.fetch_add(1, Ordering::Relaxed);
             return;
         }

@@ -103,7 +103,7 @@ impl Admin {
         .await;
         topic.created.tell();
         while !self.client.world.is_eased() {
-            clock::sleep(draw::ms(100..if topic.is_quiet { 400 } else { 2_000 })).await;
+            clock::sleep(draw::ms(100..if topic.is_quiet { 400 } else { 1_000 })).await;
             if topic.has(Feature::Trimmed) {
                 self.trim().await;
             }

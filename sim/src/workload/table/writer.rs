@@ -65,20 +65,13 @@ impl Writer {
             let mut me = self.init().await;
             while self.goes_on(&finish) && self.transaction(&mut me).await.is_ok() {
                 self.client.world.got_on();
-                clock::sleep(draw::ms(
-                    0..if self.client.world.is_eased() {
-                        2_000
-                    } else {
-                        400
-                    },
-                ))
-                .await;
+                clock::sleep(draw::ms(0..400)).await;
             }
             if self.transactional_id.is_some() && (self.is_quiet || draw::percent(30)) {
                 // The id is never used again, so no later marker can hide a transaction that a replica keeps open.
                 self.init().await;
                 self.transactional_id = Some(format!("table.{}", draw::below(u64::MAX)).into());
-                clock::sleep(draw::ms(0..if self.is_quiet { 12_000 } else { 500 })).await;
+                clock::sleep(draw::ms(0..if self.is_quiet { 3_000 } else { 500 })).await;
             }
         }
     }
