@@ -37,6 +37,7 @@ macro_rules! code {
 // After the macro, which they use.
 mod admission;
 mod delayed_markers;
+mod deposed;
 mod forgotten;
 mod kept;
 mod life;

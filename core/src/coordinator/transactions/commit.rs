@@ -53,8 +53,12 @@ impl Transactions {
                 transaction.prepare(sender.id, commit, false, fx);
                 Ok(())
             }
-            // A retry, because the response was lost.
-            (Phase::CompleteCommit, true) | (Phase::CompleteAbort, false) => Ok(()),
+            // A retry, because the response was lost. On a deposed coordinator it can also be the end of a later transaction, so the
+            // state is written again, and the response waits for the ISR.
+            (Phase::CompleteCommit, true) | (Phase::CompleteAbort, false) => {
+                transaction.write(sender.id, fx);
+                Ok(())
+            }
             (Phase::PrepareCommit, true) | (Phase::PrepareAbort, false) => {
                 Err(ErrorCode::ConcurrentTransactions)
             }

@@ -141,9 +141,8 @@ impl Transactions {
         if one.is_ending() {
             return Err(ErrorCode::ConcurrentTransactions);
         }
-        if one.phase == Phase::Ongoing && places.is_subset(&one.places) {
-            return Ok(());
-        }
+        // Partitions that the transaction already has are written again, so that the response waits for the ISR. A deposed coordinator
+        // would otherwise take the first request of the producer's next transaction for a retry, and let its records into this one.
         one.add(who.id, places, fx)
     }
 
