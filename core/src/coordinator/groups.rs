@@ -389,7 +389,7 @@ impl Groups {
             return Ok(group.subscribed_topics().cloned().collect());
         }
         let Some(group) = self.groups.get(name) else {
-            let known = self.offsets.contains_key(name);
+            let known = self.has_offsets(name);
             return known.then(BTreeSet::new).ok_or(ErrorCode::GroupIdNotFound);
         };
         if group.members.is_empty() {

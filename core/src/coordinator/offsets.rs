@@ -199,7 +199,7 @@ impl Groups {
         }
     }
 
-    /// Forgets where a group is in one partition.
+    /// Deletes a group's offset in one partition, and any that an open transaction has committed there.
     pub(crate) fn forget_offset(
         &mut self,
         group: &Str,
@@ -208,11 +208,8 @@ impl Groups {
         fx: &mut Effects,
     ) {
         let key = (topic.clone(), number);
-        if self
-            .offsets
-            .get(group)
-            .is_some_and(|offsets| offsets.contains_key(&key))
-        {
+        let is_committed = (self.offsets.get(group)).is_some_and(|it| it.contains_key(&key));
+        if is_committed || self.pending.has(group, topic, number) {
             let entry = Entry::Offset {
                 group: group.detach(),
                 topic: topic.detach(),

@@ -282,20 +282,24 @@ fn where_a_group_was_in_a_topic_that_is_gone_does_not_come_back() {
 
 #[test]
 fn a_deleted_offset_does_not_come_back_with_an_earlier_transaction() {
-    let mut alone = node();
-    commit(&mut alone, 3);
-    let by = committer(&mut alone);
-    assert_eq!(commit_in(&mut alone, by, 5), 0);
-    let request = OffsetDeleteRequest {
-        group_id: GROUP,
-        topics: vec![OffsetDeleteRequestTopic {
-            name: "t".into(),
-            partitions: vec![OffsetDeleteRequestPartition { partition_index: 0 }],
-        }],
-    };
-    alone.ask(0, Body::OffsetDelete(request));
-    assert_eq!(end(&mut alone, by, true), 0);
-    assert_eq!(committed(&mut alone, true), (0, -1));
+    for has_committed in [true, false] {
+        let mut alone = node();
+        if has_committed {
+            commit(&mut alone, 3);
+        }
+        let by = committer(&mut alone);
+        assert_eq!(commit_in(&mut alone, by, 5), 0);
+        let request = OffsetDeleteRequest {
+            group_id: GROUP,
+            topics: vec![OffsetDeleteRequestTopic {
+                name: "t".into(),
+                partitions: vec![OffsetDeleteRequestPartition { partition_index: 0 }],
+            }],
+        };
+        alone.ask(0, Body::OffsetDelete(request));
+        assert_eq!(end(&mut alone, by, true), 0);
+        assert_eq!(committed(&mut alone, true), (0, -1), "{has_committed}");
+    }
 }
 
 #[test]
