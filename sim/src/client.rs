@@ -110,7 +110,7 @@ impl Client {
     }
 
     /// Asks any of the nodes from now on.
-    fn ask_another(&mut self) {
+    pub(crate) fn ask_another(&mut self) {
         let there = self
             .bootstrap
             .iter()

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use highwater_client::Config;
-use highwater_core::invariant::history::Violation;
 use highwater_io_sim::clock;
 use madsim::runtime::NodeHandle;
 use madsim::task::JoinHandle;
@@ -14,10 +13,10 @@ use crate::client::Client;
 use crate::library::cluster::{Cluster, client_machine};
 use crate::library::draw;
 use crate::plan::{Feature, Plan};
+use crate::spec;
 use crate::topic::Topic;
 use crate::workload::consumer_protocol::Ownership;
 use crate::workload::groups::Book;
-use crate::workload::ledger::{self, Shared};
 use crate::workload::producer::Producer;
 use crate::workload::{Signal, access, revoker, share, table};
 use crate::world::World;
@@ -44,8 +43,7 @@ pub(crate) struct Crowd<'a> {
     pub(crate) stay: Signal,
     /// The classic groups come first.
     pub(crate) books: Vec<Book>,
-    /// Transactional ids.
-    ledgers: Vec<Shared>,
+    spec: spec::Shared,
     /// The histories of the KIP-848 and Streams groups.
     pub(crate) ownerships: Vec<Ownership>,
     /// The history of the share group.
@@ -74,7 +72,7 @@ impl<'a> Crowd<'a> {
             drain: Signal::default(),
             stay: Signal::default(),
             books: Vec::new(),
-            ledgers: Vec::new(),
+            spec: spec::Shared::default(),
             ownerships: Vec::new(),
             share_history: share::History::default(),
             revocable: Vec::new(),
@@ -148,9 +146,6 @@ impl<'a> Crowd<'a> {
             self.stage = name;
             task.await.expect("no fault hits a client's machine");
         }
-        if let Err(Violation { property, what }) = ledger::judge_all(&self.ledgers) {
-            self.world.violate(property, what);
-        }
         self.stage = "last reader".to_owned();
         for topic in self.world.topics.iter() {
             let reading = self
@@ -176,7 +171,7 @@ impl<'a> Crowd<'a> {
 
     /// Returns the number of transactions whose commit was acknowledged.
     pub(crate) fn committed_transactions(&self) -> u64 {
-        self.ledgers.iter().map(Shared::committed).sum()
+        self.spec.committed_transactions()
     }
 
     /// True if everybody has come to their end.

@@ -237,6 +237,11 @@ pub(crate) fn last_epoch_of(node: NodeId, partition: &str) -> Option<Epoch> {
     })
 }
 
+/// Returns the greatest epoch in which a node has become leader of the partition.
+pub(crate) fn latest_epoch(partition: &str) -> Option<Epoch> {
+    OBSERVED.with_borrow(|observed| Some(*observed.elections.get(partition)?.last_key_value()?.0))
+}
+
 /// Notes the partitions that a node leads without serving them, because its session has expired.
 pub(crate) fn observe_leases(node: &highwater_core::Node) {
     for replica in node.partitions() {

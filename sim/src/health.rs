@@ -163,8 +163,8 @@ fn may_have_deleted(world: &World, found: &Found) -> bool {
     max_start.or_else(|| world.requested_start(name)) >= found.offsets.as_ref().map(|it| it.end)
 }
 
-/// Takes `GROUP:TOPIC-PARTITION`. The group admin, and the workloads that name a group after its topic, commit numbers of their own.
+/// Takes `GROUP:TOPIC-PARTITION`. The drivers of the specification, and the workloads that name a group after its topic, commit numbers of their own.
 fn commits_counters(subject: &str) -> bool {
     let (group, partition) = subject.split_once(':').unwrap_or_default();
-    group.starts_with("kept-") || partition.strip_suffix("-0") == Some(group)
+    group.starts_with("spec.") || partition.strip_suffix("-0") == Some(group)
 }

@@ -96,6 +96,8 @@ mod search;
 #[cfg(feature = "workloads")]
 mod seed;
 #[cfg(feature = "workloads")]
+mod spec;
+#[cfg(feature = "workloads")]
 mod time_limit;
 #[cfg(feature = "workloads")]
 mod topic;

@@ -115,7 +115,7 @@ pub(crate) struct Plan {
     pub(crate) groups: Vec<GroupPlan>,
     /// Topics that are deleted and created again all the time.
     pub(crate) reborn: u64,
-    /// For each transactional id: how many producers fight for it.
+    /// Their sum, plus one, is the number of drivers of the specification.
     pub(crate) ledgers: Vec<u64>,
     pub(crate) consumer_group: ConsumerProtocolPlan,
     pub(crate) streams_group: ConsumerProtocolPlan,

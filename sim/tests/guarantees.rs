@@ -28,5 +28,5 @@ fn at_most_once_under_crashes_and_partitions() {
 #[test]
 fn exactly_once_under_crashes_and_partitions() {
     check_passes("exactly-once", "transactions", TIMES);
-    check_caught("exactly-once", "IndexNotRead", "aborted-read");
+    check_caught("exactly-once", "IndexNotRead", "spec-read");
 }

@@ -45,6 +45,19 @@ pub(crate) struct Membership {
     pub(crate) rebalance_ms: i32,
 }
 
+impl Membership {
+    pub(crate) fn sync(&self, assignments: Vec<SyncGroupRequestAssignment>) -> SyncGroupRequest {
+        SyncGroupRequest {
+            group_id: self.group.clone(),
+            generation_id: self.generation,
+            member_id: self.id.clone(),
+            group_instance_id: self.instance.clone(),
+            assignments,
+            ..SyncGroupRequest::default()
+        }
+    }
+}
+
 pub(super) fn told<T>(code: i16, value: T) -> Result<T, i16> {
     if code == ErrorCode::None.code() {
         Ok(value)
@@ -97,6 +110,11 @@ impl Client {
         Ok(told(code, ()))
     }
 
+    /// Sends later requests for a coordinator to `address`.
+    pub(crate) fn use_coordinator(&mut self, address: &str) {
+        self.coordinator = Some(address.to_owned());
+    }
+
     /// The coordinator that was found. Whoever has found none asks anyone, and is sent away.
     pub(crate) fn coordinator(&self) -> String {
         self.coordinator.as_ref().unwrap_or(&self.anyone).clone()
@@ -138,15 +156,7 @@ impl Client {
         me: &Membership,
         assignments: Vec<SyncGroupRequestAssignment>,
     ) -> io::Result<SyncGroupResponse> {
-        let request = SyncGroupRequest {
-            group_id: me.group.clone(),
-            generation_id: me.generation,
-            member_id: me.id.clone(),
-            group_instance_id: me.instance.clone(),
-            assignments,
-            ..SyncGroupRequest::default()
-        };
-        self.patient(me, &request).await
+        self.patient(me, &me.sync(assignments)).await
     }
 
     /// Calls with as much patience as a rebalance needs.

@@ -15,6 +15,7 @@ use highwater_core::wire::generated::fetch_response::PartitionData;
 use highwater_core::wire::generated::list_offsets_request::{
     ListOffsetsPartition, ListOffsetsTopic,
 };
+use highwater_core::wire::generated::list_offsets_response::ListOffsetsPartitionResponse;
 use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -24,9 +25,8 @@ use highwater_core::wire::generated::offset_fetch_request::{
 };
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use highwater_core::wire::generated::{
-    CreateTopicsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
-    FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest,
-    ProduceRequest,
+    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, FetchRequest,
+    ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
 };
 use highwater_core::wire::{Records, Str, Uuid};
 
@@ -256,8 +256,23 @@ impl Client {
         partition: i32,
         timestamp: i64,
     ) -> io::Result<(i16, i64)> {
+        let row = self
+            .list_offset(address, (topic, partition), timestamp, 0)
+            .await?;
+        Ok((row.error_code, row.offset))
+    }
+
+    /// Returns a partition's row of a ListOffsets response.
+    pub(crate) async fn list_offset(
+        &mut self,
+        address: &str,
+        (topic, partition): (&Str, i32),
+        timestamp: i64,
+        isolation_level: i8,
+    ) -> io::Result<ListOffsetsPartitionResponse> {
         let request = ListOffsetsRequest {
             replica_id: -1,
+            isolation_level,
             topics: vec![ListOffsetsTopic {
                 name: topic.clone(),
                 partitions: vec![ListOffsetsPartition {
@@ -269,10 +284,17 @@ impl Client {
             }],
             ..ListOffsetsRequest::default()
         };
-        let response = self.call_at(address, &request).await?;
-        let mut rows = response.topics.iter().flat_map(|topic| &topic.partitions);
-        let row = rows.next().map(|row| (row.error_code, row.offset));
-        row.ok_or_else(|| io::ErrorKind::InvalidData.into())
+        self.reach(address).await?;
+        // Version 2 is the first with an isolation level.
+        let version = self
+            .version::<ListOffsetsRequest>()
+            .max(2 * i16::from(isolation_level));
+        let response = self.call_as(address, &request, version).await?;
+        let mut rows = response
+            .topics
+            .into_iter()
+            .flat_map(|topic| topic.partitions);
+        rows.next().ok_or_else(|| io::ErrorKind::InvalidData.into())
     }
 
     /// Reads a partition from an offset on.
@@ -330,17 +352,6 @@ impl Client {
         let response = self.ask_of_group(&request).await?;
         let mut rows = response.topics.iter().flat_map(|topic| &topic.partitions);
         let row = rows.next().map(|row| row.error_code);
-        row.ok_or_else(|| io::ErrorKind::InvalidData.into())
-    }
-
-    /// Has a group without members deleted: the code that is answered.
-    pub(crate) async fn delete_group(&mut self, group: &Str) -> io::Result<i16> {
-        let request = DeleteGroupsRequest {
-            groups_names: vec![group.clone()],
-        };
-        let address = self.coordinator();
-        let response = self.call_at(&address, &request).await?;
-        let row = response.results.first().map(|row| row.error_code);
         row.ok_or_else(|| io::ErrorKind::InvalidData.into())
     }
 

@@ -14,18 +14,14 @@ use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::generated::txn_offset_commit_request::{
-    TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
-};
 use highwater_core::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, EndTxnRequest, FetchRequest,
     InitProducerIdRequest, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
-    TxnOffsetCommitRequest,
 };
 use highwater_core::wire::{Records, Str};
 
 use super::groups::{Told, told};
-use super::named::fetch;
+use super::named::{WHOLE, fetch};
 use super::{Client, Pending, Variable};
 
 /// `key_type` of a transaction.
@@ -33,7 +29,6 @@ const TRANSACTION: i8 = 1;
 
 /// The versions that clients speak who tell their coordinator what they write to, and others.
 const PRODUCE: [i16; 2] = [11, 12];
-const COMMIT_OFFSETS: [i16; 2] = [3, 5];
 const END: [i16; 2] = [3, 5];
 
 /// Who writes in transactions, and how.
@@ -57,7 +52,7 @@ impl Client {
     }
 
     /// Sends a request of this version to a node and waits for its answer.
-    async fn call_as<R: Variable>(
+    pub(crate) async fn call_as<R: Variable>(
         &mut self,
         address: &str,
         request: &R,
@@ -114,6 +109,18 @@ impl Client {
         ))
     }
 
+    /// As [`Client::add_partition`], but no request shape adds other partitions.
+    pub(crate) async fn add_only(
+        &mut self,
+        by: &Transactional,
+        partition: (&Str, i32),
+    ) -> Told<()> {
+        let shapes = std::mem::take(&mut self.shapes);
+        let added = self.add_partition(by, partition).await;
+        self.shapes = shapes;
+        added
+    }
+
     /// Sends a batch with acks=all, in the transaction if there is one, and does not wait for the response.
     pub(crate) async fn send_batch(
         &mut self,
@@ -157,21 +164,6 @@ impl Client {
         Ok(told(row.error_code, row.base_offset))
     }
 
-    /// Writes a batch to a partition in the transaction.
-    pub(crate) async fn write(
-        &mut self,
-        by: &Transactional,
-        partition: (&Str, i32),
-        address: &str,
-        batch: bytes::Bytes,
-    ) -> Told<()> {
-        if let Err(code) = self.add_partition(by, partition).await? {
-            return Ok(Err(code));
-        }
-        let pending = self.send_batch(Some(by), partition, address, batch).await?;
-        Ok(self.batch_acked(address, pending).await?.map(drop))
-    }
-
     /// The transaction writes to where a group's offsets are.
     pub(crate) async fn add_offsets(&mut self, by: &Transactional, group: &Str) -> Told<()> {
         let request = AddOffsetsToTxnRequest {
@@ -182,35 +174,6 @@ impl Client {
         };
         let response = self.ask_as(&request, 3).await?;
         Ok(told(response.error_code, ()))
-    }
-
-    /// Commits an offset in a topic's first partition in the transaction. To be asked of the group's coordinator.
-    pub(crate) async fn commit_offset(
-        &mut self,
-        by: &Transactional,
-        (group, topic): (&Str, &Str),
-        offset: i64,
-    ) -> Told<()> {
-        let request = TxnOffsetCommitRequest {
-            transactional_id: by.id.clone(),
-            group_id: group.clone(),
-            producer_id: by.me.id,
-            producer_epoch: by.me.epoch,
-            topics: vec![TxnOffsetCommitRequestTopic {
-                name: topic.clone(),
-                partitions: vec![TxnOffsetCommitRequestPartition {
-                    committed_offset: offset,
-                    ..TxnOffsetCommitRequestPartition::default()
-                }],
-                ..TxnOffsetCommitRequestTopic::default()
-            }],
-            ..TxnOffsetCommitRequest::default()
-        };
-        let version = COMMIT_OFFSETS[usize::from(by.modern)];
-        let response = self.ask_as(&request, version).await?;
-        let mut rows = response.topics.iter().flat_map(|topic| &topic.partitions);
-        let code = rows.next().ok_or(io::ErrorKind::InvalidData)?.error_code;
-        Ok(told(code, ()))
     }
 
     /// Commits an offset in a topic's first partition outside of all transactions. To be asked of the group's coordinator.
@@ -259,40 +222,58 @@ impl Client {
         Ok(told(response.error_code, next))
     }
 
-    /// Reads a partition from an offset on, as far as it is certain what counts.
+    /// Reads a partition from an offset on, up to its last stable offset.
     pub(crate) async fn read_committed(
+        &mut self,
+        address: &str,
+        partition: (&Str, i32),
+        at: i64,
+    ) -> io::Result<PartitionData> {
+        self.read(address, partition, at, 1, (100, WHOLE)).await
+    }
+
+    /// Reads a partition from an offset on.
+    pub(crate) async fn read(
         &mut self,
         address: &str,
         (topic, partition): (&Str, i32),
         at: i64,
+        isolation_level: i8,
+        (max_wait_ms, max_bytes): (i32, i32),
     ) -> io::Result<PartitionData> {
         let topic = FetchTopic {
             topic: topic.clone(),
             ..FetchTopic::default()
         };
         let request = FetchRequest {
-            isolation_level: 1,
-            ..fetch(topic, partition, at, 100)
+            isolation_level,
+            max_bytes,
+            ..fetch(topic, partition, at, max_wait_ms)
         };
         let response = self.call_as(address, &request, 12).await?;
         let mut rows = response.responses.into_iter().flat_map(|t| t.partitions);
         rows.next().ok_or_else(|| io::ErrorKind::InvalidData.into())
     }
 
-    /// Where a group is in a topic's first partition, if no transaction is about to say.
-    pub(crate) async fn stable_offset(&mut self, group: &Str, topic: &Str) -> Told<i64> {
+    /// Returns a group's offset in a partition, or -1.
+    pub(crate) async fn fetch_offset(
+        &mut self,
+        group: &Str,
+        (topic, partition): (&Str, i32),
+        require_stable: bool,
+    ) -> Told<i64> {
         let request = OffsetFetchRequest {
             groups: vec![OffsetFetchRequestGroup {
                 group_id: group.clone(),
                 topics: Some(vec![OffsetFetchRequestTopics {
                     name: topic.clone(),
-                    partition_indexes: vec![0],
+                    partition_indexes: vec![partition],
                     ..OffsetFetchRequestTopics::default()
                 }]),
                 ..OffsetFetchRequestGroup::default()
             }],
             topics: Some(vec![]),
-            require_stable: true,
+            require_stable,
             ..OffsetFetchRequest::default()
         };
         let response = self.ask_as(&request, 8).await?;

@@ -8,17 +8,17 @@ use crate::client::Client;
 use crate::library::cluster::client_machine;
 use crate::library::draw;
 use crate::plan::Feature;
+use crate::spec::Driver;
 use crate::workload::consumer::Consumer;
 use crate::workload::consumer_protocol::{self, ConsumerProtocolPlan};
 use crate::workload::expiry::{Expiring, State};
 use crate::workload::groups::{self, Book, Stages};
-use crate::workload::keeper::Keeper;
 use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
 use crate::workload::{
-    Signal, access, application, backup, configs, ledger, mirror, quitter, quotas, revoker, share,
-    steward, table, upgrade, watcher,
+    Signal, access, application, backup, configs, mirror, quitter, quotas, revoker, share, steward,
+    table, upgrade, watcher,
 };
 
 /// When the seed waits for a client to end.
@@ -347,36 +347,15 @@ impl Crowd<'_> {
     }
 
     fn start_transactions(&mut self) {
-        let plan = self.plan;
-        let all = Vec::from_iter((0..plan.ledgers.len() as u64).map(ledger::Shared::new));
-        for (index, shared) in all.iter().enumerate() {
-            for rival in 0..plan.ledgers[index] {
-                let finish = self.finish.clone();
-                self.spawn(
-                    Ends::WithWriters,
-                    self.client(&format!("ledger {index} writer {rival}")),
-                    |client| {
-                        let writer = ledger::Writer::new(
-                            [client.sibling(), client.sibling(), client],
-                            shared,
-                            &all[(index + 1) % all.len()],
-                            plan,
-                        );
-                        async move { writer.run(&finish).await }
-                    },
-                );
-            }
-            let drain = self.drain.clone();
+        for index in 0..=self.plan.ledgers.iter().sum() {
+            let (shared, plan, finish) =
+                (self.spec.clone(), self.plan.clone(), self.finish.clone());
             self.spawn(
-                Ends::AfterDrain,
-                self.client(&format!("ledger {index} auditor")),
-                |client| {
-                    let auditor = ledger::Auditor::new(client, shared, plan);
-                    async move { auditor.run(&drain).await }
-                },
+                Ends::WithWriters,
+                self.client(&format!("driver {index}")),
+                |client| async move { _ = Driver::new(client, index, shared, plan, finish).run().await },
             );
         }
-        self.ledgers = all;
     }
 
     fn start_recreated_topics(&mut self) {
@@ -397,12 +376,6 @@ impl Crowd<'_> {
             Ends::AfterDrain,
             self.client("steward"),
             |client| async move { steward::run(client, plan, &drain).await },
-        );
-        let (finish, drain) = (self.finish.clone(), self.drain.clone());
-        self.spawn_on_topic(
-            Ends::AfterDrain,
-            self.client("keeper"),
-            |client| async move { Keeper::new(client).run(&finish, &drain).await },
         );
     }
 

@@ -37,6 +37,13 @@ impl Plan {
         self.call_limit_ms = defaults.replica_socket_timeout_ms;
     }
 
+    /// Returns the settings that all brokers of the seed share.
+    pub(crate) fn broker_config(&self) -> highwater_core::Config {
+        let mut settings = Settings::new(Default::default(), "");
+        configure(self, &mut settings);
+        settings.config
+    }
+
     pub(crate) fn builder(&self) -> ClusterBuilder {
         let plan = self.clone();
         let mut builder =
@@ -158,6 +165,7 @@ fn shrink_limits(plan: &Plan, settings: &mut Settings) {
     plan.consumer_group.configure(&mut settings.config);
     settings.config.group_min_session_timeout_ms = 1_000;
     plan.streams_group.configure(&mut settings.config);
+    crate::spec::configure(&mut settings.config);
     plan.share.configure(&mut settings.config);
     tiered::configure(settings, plan.remote_cache_bytes);
     settings.config.min_cleanable_ratio = plan.compaction_ratio.to_owned();

@@ -27,11 +27,11 @@ pub(crate) enum Workload {
     AtLeastOnce,
     /// A consumer group that commits offsets before it processes records.
     AtMostOnce,
-    /// Transactions that write records and offsets, and a read_committed consumer.
+    /// Requests of producers, transactions, readers and groups, drawn from a model that predicts each response.
     ExactlyOnce,
     /// A topic that is trimmed, deleted and created again.
     Topics,
-    /// Administrators that alter configs, elect leaders and delete groups.
+    /// An administrator that alters configs, adds partitions and elects leaders.
     Admin,
     /// A consumer, while files on one of three replicas are corrupted, truncated or lost.
     Corruption,

@@ -1,7 +1,7 @@
 //! Batches of records whose values say who sent them.
 
 use bytes::Bytes;
-use highwater_batches::{Committed, Records, UNPACKED};
+use highwater_batches::{Records, UNPACKED};
 use highwater_core::Offset;
 use highwater_core::invariant::history::Value;
 use highwater_core::records::build::{self, NewRecord, Producer, batch};
@@ -51,24 +51,10 @@ fn records(values: &[Value], pad: u64, wall_ms: i64) -> Vec<NewRecord> {
 /// # Errors
 /// What is wrong with the first batch that is not intact.
 pub(crate) fn read(bytes: Bytes) -> Result<Found, String> {
-    let (records, _) = read_committed(bytes, Vec::new())?;
-    Ok(records)
-}
-
-/// The records that count, if these transactions were aborted (producer and first offset), and the offset after the last whole batch, if there is any.
-///
-/// # Errors
-/// As [`read`].
-pub(crate) fn read_committed(
-    bytes: Bytes,
-    aborted: Vec<(i64, Offset)>,
-) -> Result<(Found, Option<Offset>), String> {
-    let (mut records, mut end) = (Vec::new(), None);
-    let mut committed = Committed::new(aborted);
+    let mut records = Vec::new();
     for batch in split(bytes)? {
         let base = batch.header().base_offset;
-        end = Some(batch.header().end_offset());
-        if !committed.shows(&batch) {
+        if batch.header().is_control() {
             continue;
         }
         let wrong = |why| format!("the batch at {base}: {why}");
@@ -80,7 +66,7 @@ pub(crate) fn read_committed(
             records.push((record.offset, value));
         }
     }
-    Ok((records, end))
+    Ok(records)
 }
 
 /// Splits `bytes` into its whole batches.

@@ -293,7 +293,14 @@ impl Expiring {
     /// Returns whether the state exists, if the broker says. Asking does not renew it.
     async fn exists(&mut self) -> Option<bool> {
         match self.state {
-            State::Offsets => Some(self.client.stable_offset(&NAME, &NAME).await.ok()?.ok()? >= 0),
+            State::Offsets => Some(
+                self.client
+                    .fetch_offset(&NAME, (&NAME, 0), true)
+                    .await
+                    .ok()?
+                    .ok()?
+                    >= 0,
+            ),
             State::TransactionalId => {
                 let request = DescribeTransactionsRequest {
                     transactional_ids: vec![NAME],

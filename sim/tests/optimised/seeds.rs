@@ -30,12 +30,7 @@ fn at_most_once_under_crashes_and_partitions() {
 /// aborted one. The group's offsets move with the transaction.
 #[test]
 fn exactly_once_under_crashes_and_partitions() {
-    check_guarantee(
-        "exactly-once",
-        "transactions",
-        "IndexNotRead",
-        "aborted-read",
-    );
+    check_guarantee("exactly-once", "transactions", "IndexNotRead", "spec-read");
 }
 
 /// From 200 seeds on, the simulator fails if a kind of fault or of event never occurred.

@@ -22,7 +22,7 @@ const REPEATS: Freedom = Freedom {
 };
 
 /// Groups that a seed may have. Their coordinators are often other brokers.
-const GROUPS: [&str; 4] = ["absent", "group-0", "consumer-group", "ledger.0"];
+const GROUPS: [&str; 4] = ["absent", "group-0", "consumer-group", "spec.0.0"];
 
 /// Adds some of `others` to a list of keys, repeats one, and shuffles it. Returns the original list.
 fn vary_list<T: Clone + PartialEq>(list: &mut Vec<T>, others: Vec<T>) -> Vec<T> {

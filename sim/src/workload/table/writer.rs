@@ -17,9 +17,9 @@ use crate::client::transactions::Transactional;
 use crate::events::{self, Kind};
 use crate::library::draw;
 use crate::plan::Feature;
+use crate::spec::{NOT_IN_TRANSACTION, RETRIABLE};
 use crate::topic::Row;
 use crate::workload::Signal;
-use crate::workload::ledger::{LATER, OVER};
 
 /// Batches in flight: as many as a broker can recognise as duplicates.
 const MAX_IN_FLIGHT: u64 = 5;
@@ -248,7 +248,7 @@ impl Writer {
 
     /// Classifies an error code, or a lost connection.
     fn may_retry(&self, code: Option<i16>) -> Result<(), MustInit> {
-        let Some(code) = code.filter(|code| !LATER.iter().any(|later| later.code() == *code))
+        let Some(code) = code.filter(|code| !RETRIABLE.iter().any(|later| later.code() == *code))
         else {
             return Ok(());
         };
@@ -265,7 +265,7 @@ impl Writer {
             return Ok(());
         }
         // Every batch before this one is acknowledged, so its sequence number is right.
-        let is_fatal = OVER.iter().any(|over| over.code() == code) && !is_out_of_order;
+        let is_fatal = NOT_IN_TRANSACTION.iter().any(|it| it.code() == code);
         if !is_fatal || self.transactional_id.is_none() {
             let what = format!("{}: error code {code}", self.client.name);
             self.client.world.violate("table-refused", what);
