@@ -28,8 +28,6 @@ pub struct Written {
     pub offset: bool,
     /// What became of it.
     pub fate: Fate,
-    /// The latest transactions that it has read something of, by ledger.
-    pub saw: BTreeMap<usize, u64>,
 }
 
 /// All that happened under one transactional id. Each transaction has a greater number than those before it.
@@ -195,36 +193,6 @@ pub fn moves_offsets(ledger: &Ledger) -> Result<(), Violation> {
     violation("torn-transaction", what)
 }
 
-/// No transaction depends on itself: none has read of another what that could only write once it had read of the first (G1c of Adya's anomalies, over
-/// all ledgers). Kafka promises no more: who reads two partitions may see a transaction in one and not yet in the other.
-///
-/// # Errors
-/// The first transaction that would have to come before itself.
-pub fn flows_forward(ledgers: &[Ledger]) -> Result<(), Violation> {
-    let counts = |ledger: &Ledger| -> Vec<u64> { seen(ledger).into_iter().rev().collect() };
-    let mut left: Vec<Vec<u64>> = ledgers.iter().map(counts).collect();
-    loop {
-        let next = |of: usize| left[of].last().copied();
-        let is_past = |(&of, &seen): (&usize, &u64)| next(of).is_none_or(|next| seen < next);
-        let ready = (0..ledgers.len()).find(|&of| {
-            let written = next(of).and_then(|number| ledgers[of].written.get(&number));
-            written.is_some_and(|written| written.saw.iter().all(is_past))
-        });
-        if let Some(ready) = ready {
-            left[ready].pop();
-            continue;
-        }
-        let Some(of) = (0..ledgers.len()).find(|&of| next(of).is_some()) else {
-            return Ok(());
-        };
-        let what = format!(
-            "transaction {:?} of ledger {of} is in a dependency cycle: it has read records that depend on it or on a later transaction",
-            next(of)
-        );
-        return violation("dependency-cycle", what);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -239,7 +207,6 @@ mod tests {
             records: [(0, 2), (1, 1)].into(),
             offset,
             fate,
-            saw: BTreeMap::new(),
         };
         let read: BTreeMap<i32, Vec<(Offset, Value)>> = [
             (
@@ -319,27 +286,6 @@ mod tests {
         for (committed, is_right) in [(1, false), (3, false), (4, true), (5, true)] {
             ledger.committed = committed;
             assert_eq!(moves_offsets(&ledger).is_ok(), is_right, "{committed}");
-        }
-    }
-
-    #[test]
-    fn who_depends_on_itself_is_flagged() {
-        let sees = |ledgers: &mut [Ledger; 2], (of, number): (usize, u64), saw| {
-            let written = ledgers[of].written.get_mut(&number);
-            written.expect("it was written").saw.extend([saw]);
-        };
-        let mut ledgers = [good(), good()];
-        sees(&mut ledgers, (0, 3), (1, 1));
-        sees(&mut ledgers, (1, 3), (0, 3));
-        // What was aborted has read what it may.
-        sees(&mut ledgers, (1, 2), (1, 3));
-        assert_eq!(flows_forward(&ledgers), Ok(()));
-        let faults = [((0, 1), (1, 3)), ((0, 3), (1, 3)), ((1, 3), (1, 3))];
-        for (reader, saw) in faults {
-            let mut ledgers = ledgers.clone();
-            sees(&mut ledgers, reader, saw);
-            let flagged = flows_forward(&ledgers).expect_err("a cycle is flagged");
-            assert_eq!(flagged.property, "dependency-cycle", "{}", flagged.what);
         }
     }
 }
