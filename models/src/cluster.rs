@@ -402,6 +402,12 @@ impl Cluster {
         self.after();
     }
 
+    /// Completes the reads of a broker, with which a coordinator loads its log.
+    pub fn read(&mut self, id: BrokerId) {
+        self.rig_mut(id).settle();
+        self.after();
+    }
+
     /// Lets everything happen that can, until nothing is left: syncs, metadata, calls, proposals.
     ///
     /// # Panics

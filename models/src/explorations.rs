@@ -1,6 +1,7 @@
 //! The bounds of each model. `models/bounds.md` lists them with their sizes.
 
 mod consumer_groups;
+mod failover;
 mod quorum;
 mod replicas;
 mod share_groups;
@@ -22,7 +23,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 78] = [
+pub(crate) const MODELS: [Model; 84] = [
     ("one-log-small", small::one_log),
     ("replicas-small", small::replicas),
     ("offsets-small", small::offsets),
@@ -44,6 +45,10 @@ pub(crate) const MODELS: [Model; 78] = [
     ("replicas-blackout-more", replicas::blackout_more),
     ("replicas-replaced", replicas::replaced),
     ("replicas-few", replicas::few),
+    ("replicas-min-isr-crash", replicas::min_isr_crash),
+    ("replicas-min-isr-lags", replicas::min_isr_lags),
+    ("replicas-min-isr-elections", replicas::min_isr_elections),
+    ("replicas-growing", replicas::growing),
     ("replicas-moving", replicas::moving),
     ("replicas-moving-late", replicas::moving_late),
     ("replicas-refused", replicas::refused),
@@ -84,6 +89,8 @@ pub(crate) const MODELS: [Model; 78] = [
     ("transactions-crash", transactions_crash),
     ("transactions-offsets", transactions_offsets),
     ("transactions-forged", transactions_forged),
+    ("transactions-failover", failover::deposed),
+    ("transactions-failover-crash", failover::crash),
     ("transactions-walks", transactions_walks),
     ("share-groups", share_groups::locks),
     ("share-groups-crash", share_groups::crash),

@@ -14,6 +14,8 @@ pub type Link = (BrokerId, BrokerId, i16);
 
 /// The API with which followers ask.
 pub const FETCH: i16 = 1;
+/// The API with which transaction coordinators send markers. Its requests and responses always take a step each.
+pub const WRITE_TXN_MARKERS: i16 = 27;
 /// The API with which leaders ask for in-sync sets.
 pub const ALTER_PARTITION: i16 = 56;
 pub(crate) const BROKER_REGISTRATION: i16 = 62;
@@ -109,7 +111,9 @@ impl Links {
 
     /// True if requests take their time.
     pub fn is_slow(&self, link: Link) -> bool {
-        (self.slow_in_sync && link.2 == ALTER_PARTITION) || self.slow.contains(&link)
+        link.2 == WRITE_TXN_MARKERS
+            || (self.slow_in_sync && link.2 == ALTER_PARTITION)
+            || self.slow.contains(&link)
     }
 
     /// What is on a connection takes its time, until all requests have arrived that were sent.

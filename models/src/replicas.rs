@@ -88,6 +88,9 @@ pub enum Begins {
     Unsynced,
     /// The only one in sync is down, and others have all but the last batch: nobody leads.
     Bereft,
+    /// A reassignment is adding followers to the only replica. They have fetched a batch, and are not in the ISR yet. The leader has lost
+    /// power, and the batch with it. It will lead again at once, because the controller has no other log to compare its log with.
+    Growing,
     /// This broker has a replica, and is the active controller: one power cut takes both. It loses power as a controller does, and not otherwise.
     Governing(BrokerId),
     /// This broker has a replica, and is the next controller, if it runs then.
@@ -267,6 +270,7 @@ impl Model for Replicas {
             Begins::Trailing => World::trailing(self.bounds, *min),
             Begins::Unsynced => World::unsynced(self.bounds, *min),
             Begins::Bereft => World::bereft(self.bounds, *min),
+            Begins::Growing => World::growing(self.bounds, *min),
             Begins::Governing(id) => World::governing(id, self.bounds, *min),
             Begins::Succeeding(id) => World::succeeding(id, self.bounds, *min),
         };

@@ -12,6 +12,7 @@ use highwater_core::metadata::{Command, Image, Record};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::recovery::Recovered;
 use highwater_core::remote::{RemoteId, RemoteOp};
+use highwater_core::replica::Partition;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::{CreateTopicsRequest, PartitionChangeRecord};
 use highwater_core::wire::{Str, Uuid};
@@ -255,6 +256,12 @@ impl Rig {
         self.folders
             .iter()
             .filter_map(|(&log, folder)| Some((log, self.disks.get(folder)?)))
+    }
+
+    /// Returns the running node's replica of a topic with one partition.
+    pub(crate) fn partition(&self, topic: &str) -> Option<&Partition> {
+        let mut partitions = self.node.iter().flat_map(Node::partitions);
+        partitions.find(|partition| &*partition.topic == topic)
     }
 
     /// The disk of a log, by the name of its folder.

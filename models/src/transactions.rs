@@ -2,9 +2,11 @@
 //! keeps where their group is. It crashes, partitions lose their leader and get it back, transactions take too long, answers are lost, and requests arrive
 //! when nobody waits for them any more. Is anything read that does not count, or half of a transaction, and does each end?
 //!
-//! Batches are written, and read back, at once: another model asks about that.
+//! Batches are written, and read back, at once: another model asks about that. [`failover`] runs the same producer against three brokers.
 
 mod client;
+pub mod failover;
+mod history;
 mod world;
 
 use highwater_core::wire::Str;
@@ -15,14 +17,22 @@ use crate::disk::PowerCut;
 use crate::shared::fingerprint;
 use crate::walk::Walked;
 use client::Doing;
+use history::Leaders;
 pub use world::World;
 
 const ID: Str = Str::from_static("id");
 const GROUP: Str = Str::from_static("g");
 /// Each has one partition, and each transaction writes to all of them.
 const TOPICS: [&str; 2] = ["a", "b"];
+const TRANSACTION_STATE: &str = "__transaction_state";
+const OFFSETS: &str = "__consumer_offsets";
 /// Topics whose partitions may lose their leader.
-const LED: [&str; 4] = ["__transaction_state", "__consumer_offsets", "a", "b"];
+const LED: [&str; 4] = [TRANSACTION_STATE, OFFSETS, TOPICS[0], TOPICS[1]];
+
+/// True for timers by which transactions end.
+fn ends(timer: &TimerId) -> bool {
+    matches!(timer, TimerId::Transaction { .. } | TimerId::Markers { .. })
+}
 
 /// How far the model looks.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -101,7 +111,7 @@ impl Transactions {
             actions.extend(timers.map(Action::Fire));
         }
         if left.bounces > 0 {
-            let led = LED.into_iter().filter(|topic| world.is_led(topic));
+            let led = LED.into_iter().filter(|topic| world.rig.is_led(topic));
             actions.extend(led.map(Action::Depose));
         }
         if left.crashes > 0 {
@@ -147,7 +157,7 @@ impl Model for Transactions {
             .armed()
             .filter(|timer| matches!(timer, TimerId::Markers { .. }));
         actions.extend(markers.map(Action::Fire));
-        let lost = LED.into_iter().filter(|topic| !world.is_led(topic));
+        let lost = LED.into_iter().filter(|topic| !world.rig.is_led(topic));
         actions.extend(lost.map(Action::Elect));
         Self::faults(world, node, actions);
     }
@@ -218,7 +228,7 @@ impl Model for Transactions {
                 },
             ),
             Property::sometimes("two transactions are read", |_, world: &World| {
-                world.transactions_read() == 2
+                world.history.transactions_read() == 2
             }),
             Property::sometimes("a producer is fenced", |_, world: &World| {
                 world.clients.iter().any(|one| one.doing == Doing::Gone)

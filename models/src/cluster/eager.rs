@@ -6,10 +6,10 @@ use highwater_core::log::plans_of;
 use highwater_core::metadata::Record;
 use highwater_core::replica::{self, Partition};
 use highwater_core::wire::Records;
-use highwater_core::{Answer, BrokerId, Fetched, LogId, Node, TimerId};
+use highwater_core::{Answer, BrokerId, Epoch, Fetched, LogId, Node, TimerId};
 
 use super::{Cluster, ROUNDS};
-use crate::links::{FETCH, Link, is_of_peer};
+use crate::links::{FETCH, Link, WRITE_TXN_MARKERS, is_of_peer};
 use crate::rig::Rig;
 
 impl Cluster {
@@ -74,21 +74,32 @@ impl Cluster {
     /// less than what it commits, and nobody takes in what comes from a leader that it follows no more, or an error.
     fn is_idle(&self, link: Link) -> bool {
         if link.2 != FETCH {
-            return true;
+            return link.2 != WRITE_TXN_MARKERS;
         }
-        let follows = self
-            .replica(link.0)
-            .and_then(|partition| match partition.role() {
-                replica::Role::Follower(follower) => Some(follower.leader),
-                _ => None,
-            });
+        let follows = self.followed(link.0, link.1).next().is_some();
         let refused = self.links.is_refused(link);
-        !self.links.is_slow(link) && (refused || follows != Some(link.1))
+        !self.links.is_slow(link) && (refused || !follows)
     }
 
-    /// The replica on a broker that runs: there is one partition at most.
-    fn replica(&self, id: BrokerId) -> Option<&Partition> {
-        self.rigs.get(&id)?.node.as_ref()?.partitions().next()
+    /// Returns the replicas on a broker. A broker that is down has none.
+    fn replicas(&self, id: BrokerId) -> impl Iterator<Item = &Partition> {
+        let node = self.rigs.get(&id).and_then(|rig| rig.node.as_ref());
+        node.into_iter().flat_map(Node::partitions)
+    }
+
+    /// Returns the replicas on `id` that follow `leader`, each with the leader epoch that it knows.
+    fn followed(
+        &self,
+        id: BrokerId,
+        leader: BrokerId,
+    ) -> impl Iterator<Item = (&Partition, Epoch)> {
+        self.replicas(id)
+            .filter_map(move |replica| match replica.role() {
+                replica::Role::Follower(follower) if follower.leader == leader => {
+                    Some((replica, follower.epoch))
+                }
+                _ => None,
+            })
     }
 
     /// True if there was anything to do.
@@ -122,46 +133,40 @@ impl Cluster {
         true
     }
 
-    /// True if a follower has more than its leader, who serves nobody after a blackout: it is refused, however often it asks, until others
-    /// have spoken.
-    fn is_put_off(&self, id: BrokerId, leader: BrokerId) -> bool {
-        let reach = |id| {
-            let log = self.replica(id)?.log()?;
-            Some((log.last_epoch(), log.end()))
+    /// Returns true if `leader` would serve a fetch for a replica that follows it in `epoch` on broker `id`.
+    fn would_serve(
+        &self,
+        leader: BrokerId,
+        id: BrokerId,
+        replica: &Partition,
+        epoch: Epoch,
+    ) -> bool {
+        let is_same = |other: &&Partition| {
+            (other.topic_id, other.number) == (replica.topic_id, replica.number)
         };
-        self.replica(leader).and_then(Partition::serving).is_none() && reach(id) > reach(leader)
-    }
-
-    /// Returns false while `leader` has yet to learn that a reassignment has added `id`. It rejects every fetch until then.
-    fn is_known_replica(&self, id: BrokerId, leader: BrokerId) -> bool {
+        let Some(led) = self.replicas(leader).find(is_same) else {
+            return false;
+        };
+        let leads = matches!(led.role(), replica::Role::Leader(role) if role.epoch == epoch);
+        // A leader rejects every fetch until it learns that a reassignment has added the follower.
         let image = self.rigs[&leader].node.as_ref().map(Node::image);
-        let partition = image
-            .zip(self.replica(id))
-            .and_then(|(image, replica)| image.partition(replica.topic_id, replica.number));
-        partition.is_some_and(|partition| partition.replicas.contains(&id))
+        let partition = image.and_then(|image| image.partition(replica.topic_id, replica.number));
+        let is_known = partition.is_some_and(|partition| partition.replicas.contains(&id));
+        // After a blackout, a leader that does not serve yet rejects a follower with a longer log until the others have fetched.
+        let reach = |replica: &Partition| replica.log().map(|log| (log.last_epoch(), log.end()));
+        let is_put_off = led.serving().is_none() && reach(replica) > reach(led);
+        leads && is_known && !is_put_off
     }
 
     /// True for timers that only gather what a turn did, or that ask again. A follower asks again once it makes a
-    /// difference: when its leader leads in the epoch that it follows in.
+    /// difference: when its leader would serve every partition of the fetch.
     fn is_due(&self, id: BrokerId, timer: &TimerId) -> bool {
         match timer {
             TimerId::Fetch(leader) => {
-                let epoch = self
-                    .replica(id)
-                    .and_then(|partition| match partition.role() {
-                        replica::Role::Follower(follower) => Some(follower.epoch),
-                        _ => None,
-                    });
-                let leads = self
-                    .replica(*leader)
-                    .and_then(|partition| match partition.role() {
-                        replica::Role::Leader(leader) => Some(leader.epoch),
-                        _ => None,
-                    });
-                leads.is_some()
-                    && leads == epoch
-                    && self.is_known_replica(id, *leader)
-                    && !self.is_put_off(id, *leader)
+                let mut followed = self.followed(id, *leader).peekable();
+                followed.peek().is_some()
+                    && followed
+                        .all(|(replica, epoch)| self.would_serve(*leader, id, replica, epoch))
             }
             TimerId::Stored(leader) => self.is_up(*leader),
             // There is something to tell a follower.

@@ -44,6 +44,61 @@ pub(super) fn few(effort: Effort) -> Report {
     explore("replicas-few", model, effort)
 }
 
+/// Explores with `min.insync.replicas=2`, the default for three replicas. Each of these bounds can take the ISR below it.
+fn with_min_isr(name: &'static str, bounds: Bounds, effort: Effort) -> Report {
+    let model = Replicas {
+        bounds,
+        begins: Begins::New,
+        min_in_sync: &[2],
+        rests: 64,
+    };
+    explore(name, model, effort)
+}
+
+/// Any broker loses power, and the controller fences the leader.
+pub(super) fn min_isr_crash(effort: Effort) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        crashes: 1,
+        elections: 1,
+        ..Bounds::default()
+    };
+    with_min_isr("replicas-min-isr-crash", bounds, effort)
+}
+
+/// The leader shrinks the ISR twice and expands it again, while the controller may replace it.
+pub(super) fn min_isr_lags(effort: Effort) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        elections: 1,
+        lags: 2,
+        ..Bounds::default()
+    };
+    with_min_isr("replicas-min-isr-lags", bounds, effort)
+}
+
+/// Two leaders in a row are fenced while they run, and one of them returns.
+pub(super) fn min_isr_elections(effort: Effort) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        elections: 2,
+        returns: 1,
+        ..Bounds::default()
+    };
+    with_min_isr("replicas-min-isr-elections", bounds, effort)
+}
+
+/// A restarted leader writes another batch at the offset of one that it has lost. A new follower has the lost batch, and may miss the
+/// response that tells it to truncate. Then only the leader epoch shows that the logs diverge.
+pub(super) fn growing(effort: Effort) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        breaks: 1,
+        ..Bounds::default()
+    };
+    after(Begins::Growing, "replicas-growing", bounds, effort)
+}
+
 /// A replica moves away and back while the leader is fenced.
 pub(super) fn moving(effort: Effort) -> Report {
     let bounds = Bounds {

@@ -1,16 +1,35 @@
-//! Reassignments. The first leaves a broker without a replica, and the second gives it one again.
+//! Reassignments. The first leaves a broker without a replica, and the second gives it one again. Or one adds followers to a partition
+//! that has none.
 
-use highwater_core::BrokerId;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::AlterPartitionReassignmentsRequest;
 use highwater_core::wire::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
+use highwater_core::{BrokerId, FlushPolicy};
 
-use super::BROKERS;
-use super::world::{TOPIC, World, request_id};
+use super::world::{CONTROLLERS, TOPIC, World, request_id};
+use super::{BROKERS, Bounds};
+use crate::disk::PowerCut;
 
 impl World {
+    /// See [`super::Begins::Growing`].
+    pub(super) fn growing(bounds: Bounds, min_in_sync: usize) -> Self {
+        let (leader, flush) = (BROKERS[0], FlushPolicy::Sync);
+        let mut this = Self::with_replicas(&[leader], CONTROLLERS, bounds, min_in_sync, flush);
+        this.moves += 1;
+        this.cluster.links.slow_in_sync = true;
+        this.send(leader);
+        this.reassign(Some(BROKERS.map(|id| id.0).into()));
+        for id in BROKERS {
+            this.cluster.learn(id);
+        }
+        this.replicate_without_fsync_on(leader);
+        this.cluster.crash(leader, PowerCut::default());
+        this.observe();
+        this
+    }
+
     pub(super) fn is_moving(&self) -> bool {
         self.cluster.image().reassignments().next().is_some()
     }
@@ -33,6 +52,11 @@ impl World {
                 .map(|id| id.0)
                 .collect()
         });
+        self.reassign(replicas);
+    }
+
+    /// Starts a reassignment to `replicas`, or cancels the one in progress.
+    fn reassign(&mut self, replicas: Option<Vec<i32>>) {
         let partitions = vec![ReassignablePartition {
             partition_index: 0,
             replicas,

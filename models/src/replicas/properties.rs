@@ -104,7 +104,8 @@ fn seen(model: &Replicas) -> Vec<Property<Replicas>> {
             |_, world: &World| world.second_leader_acknowledged(),
         ));
     }
-    if (bounds.elections > 0 && bounds.batches > 1) || model.begins == Begins::Unsynced {
+    let may_lose_tail = matches!(model.begins, Begins::Unsynced | Begins::Growing);
+    if (bounds.elections > 0 && bounds.batches > 1) || may_lose_tail {
         seen.push(Property::sometimes("a log is cut", |_, world: &World| {
             world.was_cut()
         }));
@@ -113,6 +114,12 @@ fn seen(model: &Replicas) -> Vec<Property<Replicas>> {
         seen.push(Property::sometimes(
             "the in-sync set shrinks and grows back",
             |_, world: &World| world.was_whole_again(),
+        ));
+    }
+    if model.min_in_sync == [2] {
+        seen.push(Property::sometimes(
+            "a batch waits for an ISR that is below the minimum",
+            |_, world: &World| world.is_blocked_by_min_isr(),
         ));
     }
     if bounds.repeats > 0 {

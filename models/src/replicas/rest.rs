@@ -112,5 +112,6 @@ impl World {
         };
         self.unanswered.is_empty()
             && replicas.all(|partition| end(partition) == Some(all) && partition.hw() == all)
+            && self.replicas_agree()
     }
 }

@@ -19,7 +19,7 @@ use crate::links::ALTER_PARTITION;
 use crate::rig::produce_request;
 
 /// Controllers that hold no replicas.
-const CONTROLLERS: [BrokerId; 2] = [BrokerId(9), BrokerId(8)];
+pub(super) const CONTROLLERS: [BrokerId; 2] = [BrokerId(9), BrokerId(8)];
 
 pub(super) const TOPIC: &str = "t";
 pub(super) const FOLDER: &str = "t-0";
@@ -106,10 +106,21 @@ impl World {
         min_in_sync: usize,
         flush: FlushPolicy,
     ) -> Self {
+        Self::with_replicas(&BROKERS, controllers, bounds, min_in_sync, flush)
+    }
+
+    /// Creates the topic on `replicas`. The first of them leads.
+    pub(super) fn with_replicas(
+        replicas: &[BrokerId],
+        controllers: [BrokerId; 2],
+        bounds: Bounds,
+        min_in_sync: usize,
+        flush: FlushPolicy,
+    ) -> Self {
         let config = |id| config(id, min_in_sync, flush);
         let controllers = &controllers[..1 + usize::from(bounds.depositions + bounds.blackouts)];
         let mut cluster = Cluster::new(&BROKERS, controllers, config);
-        cluster.create_topic(TOPIC, &BROKERS);
+        cluster.create_topic(TOPIC, replicas);
         cluster.links.slow_in_sync = bounds.lags > 0 || bounds.delays > 0 || bounds.depositions > 0;
         if bounds.refusals > 0 {
             cluster.slow_proposals();
@@ -159,20 +170,25 @@ impl World {
         let leader = BROKERS[0];
         for _ in 0..2 {
             this.send(leader);
-            loop {
-                let answered = this.cluster.links.answered().next();
-                let unflushed = this.cluster.unflushed().find(|id| *id != leader);
-                if let Some(link) = answered {
-                    this.cluster.deliver_answers(link);
-                } else if let Some(id) = unflushed {
-                    this.cluster.flush(id);
-                } else {
-                    break;
-                }
-            }
-            this.observe();
+            this.replicate_without_fsync_on(leader);
         }
         this
+    }
+
+    /// Lets the followers fetch and fsync all that `leader` has written.
+    pub(super) fn replicate_without_fsync_on(&mut self, leader: BrokerId) {
+        loop {
+            let answered = self.cluster.links.answered().next();
+            let unflushed = self.cluster.unflushed().find(|id| *id != leader);
+            if let Some(link) = answered {
+                self.cluster.deliver_answers(link);
+            } else if let Some(id) = unflushed {
+                self.cluster.flush(id);
+            } else {
+                break;
+            }
+        }
+        self.observe();
     }
 
     /// See [`super::Begins::Apart`].
@@ -490,6 +506,15 @@ impl World {
     pub(super) fn was_cut(&self) -> bool {
         self.replicas()
             .any(|(_, partition)| partition.log().is_some_and(|log| log.generation().0 > 0))
+    }
+
+    /// Returns true if a leader has a batch that it cannot commit, because its ISR is below `min.insync.replicas`.
+    pub(super) fn is_blocked_by_min_isr(&self) -> bool {
+        let has_uncommitted = |(_, partition): (BrokerId, &Partition)| {
+            let serving = partition.serving();
+            serving.is_some_and(|(_, log)| log.end() > partition.hw())
+        };
+        self.partition().isr.len() < self.min_in_sync && self.replicas().any(has_uncommitted)
     }
 
     /// The in-sync set has become smaller and whole again under the first leader.

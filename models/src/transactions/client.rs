@@ -15,7 +15,7 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::wire::{Str, Uuid};
 
-use super::{GROUP, ID, TOPICS};
+use super::{GROUP, ID, OFFSETS, TOPICS, TRANSACTION_STATE};
 
 /// What a producer is told whose transaction is over, or another's.
 const OVER: [ErrorCode; 5] = [
@@ -80,6 +80,11 @@ impl Client {
             sequences: [0; TOPICS.len()],
             number: 0,
         }
+    }
+
+    /// Returns its producer id, or -1 while it has none.
+    pub(super) fn producer_id(&self) -> i64 {
+        self.me.0
     }
 
     /// It goes on as this producer.
@@ -193,6 +198,15 @@ impl Client {
             ..self.clone()
         };
         self.moves_group().then(|| later.next()).flatten()
+    }
+
+    /// Returns the topic whose leader gets its next request.
+    pub(super) fn destination(&self) -> &'static str {
+        match self.doing {
+            Doing::Writing(partition) => TOPICS[partition],
+            Doing::Committing => OFFSETS,
+            _ => TRANSACTION_STATE,
+        }
     }
 
     /// What it asks next.

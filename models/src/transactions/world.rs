@@ -1,30 +1,21 @@
 //! What happens to be so while two producers write under one transactional id, and what must be so.
 
-use std::collections::BTreeMap;
-
 use highwater_core::api::{Body, Reply, Response};
-use highwater_core::coordinator::{Pending, TransactionPhase};
-use highwater_core::invariant::history::Value;
-use highwater_core::invariant::transactions::{
-    Fate, Ledger, Written, judge, keeps_order, reads_what_counts, reads_what_stays,
-};
-use highwater_core::log::PassOver;
-use highwater_core::records::{check_stored, read};
-use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use highwater_core::wire::generated::{FindCoordinatorRequest, OffsetCommitRequest};
-use highwater_core::{BrokerId, Config, ConnId, LogId, Node, Offset, ReqId, TimerId};
+use highwater_core::{BrokerId, Config, ConnId, LogId, Node, ReqId, TimerId};
 
 use super::client::{Asks, Client, Doing};
-use super::{Bounds, GROUP, ID, LED, TOPICS};
+use super::history::{History, Leaders};
+use super::{Bounds, GROUP, ID, LED, OFFSETS, TOPICS, TRANSACTION_STATE, ends};
 use crate::disk::PowerCut;
 use crate::rig::Rig;
 
 /// Topics that coordinators read when they begin.
-const COORDINATORS: [&str; 2] = [LED[0], LED[1]];
+const COORDINATORS: [&str; 2] = [TRANSACTION_STATE, OFFSETS];
 
 /// How often all that can go on without producers does, before a world counts as stuck.
 const ROUNDS: usize = 6;
@@ -34,12 +25,7 @@ const ROUNDS: usize = 6;
 pub struct World {
     pub(super) rig: Rig,
     pub(super) clients: [Client; 2],
-    /// What producers know of the end of each transaction.
-    fates: Vec<Fate>,
-    /// Which of them are no transactions, but offsets that were committed outside of all.
-    alone: Vec<usize>,
-    /// What was read of each partition so far, and up to where.
-    shown: BTreeMap<i32, (Vec<(Offset, Value)>, Offset)>,
+    pub(super) history: History,
     /// Requests whose connections broke, and that may arrive yet.
     pub(super) late: Vec<Asks>,
     pub(super) left: Bounds,
@@ -85,9 +71,7 @@ impl World {
         let mut world = Self {
             rig,
             clients: [Client::new(modern), Client::new(modern)],
-            fates: Vec::new(),
-            alone: Vec::new(),
-            shown: BTreeMap::new(),
+            history: History::default(),
             late: Vec::new(),
             left: bounds,
         };
@@ -115,13 +99,8 @@ impl World {
     }
 
     fn hear(&mut self, at: usize) {
-        let client = &mut self.clients[at];
-        if let Some(Reply::Body(answer)) = self.rig.responses.remove(&request_of(at)) {
-            let number = client.number;
-            if let Some(fate) = client.hear(&answer) {
-                self.fates[number] = fate;
-            }
-        }
+        let reply = self.rig.responses.remove(&request_of(at));
+        self.history.respond(&mut self.clients[at], reply);
     }
 
     /// A producer hears its answer and asks for what comes next; `late`: its connection breaks before that arrives. False if there is nothing to
@@ -130,8 +109,7 @@ impl World {
         self.hear(at);
         if self.clients[at].doing == Doing::Idle && self.left.transactions > 0 {
             self.left.transactions -= 1;
-            self.clients[at].begin(self.fates.len());
-            self.fates.push(Fate::Abandoned);
+            self.history.begin(&mut self.clients[at]);
         }
         self.ask(at, late)
     }
@@ -144,14 +122,9 @@ impl World {
 
     fn ask(&mut self, at: usize, late: bool) -> bool {
         let client = &mut self.clients[at];
-        let Some(asks) = client.next() else {
+        let Some(asks) = self.history.request(client) else {
             return false;
         };
-        if client.doing == Doing::Ending(true) {
-            // From now on nobody can be sure.
-            self.fates[client.number] = Fate::Unknown;
-        }
-        client.waits = true;
         if late {
             client.lose();
             self.late.push(asks);
@@ -185,7 +158,7 @@ impl World {
 
     /// Somebody commits an offset of the group outside of all transactions; false if it is refused.
     pub(super) fn overtake(&mut self) -> bool {
-        let number = self.fates.len();
+        let number = self.history.next_number();
         let row = OffsetCommitRequestPartition {
             committed_offset: number as i64,
             ..OffsetCommitRequestPartition::default()
@@ -207,8 +180,7 @@ impl World {
         let Some(Reply::Body(Response::OffsetCommit(told))) = self.rig.responses.remove(&id) else {
             return false;
         };
-        self.fates.push(Fate::Committed);
-        self.alone.push(number);
+        self.history.commit_alone();
         told.topics[0].partitions[0].error_code == 0
     }
 
@@ -248,134 +220,18 @@ impl World {
         }
     }
 
-    fn partition(&self, topic: &str) -> Option<&Partition> {
-        let mut partitions = self.rig.node.iter().flat_map(Node::partitions);
-        partitions.find(|partition| &*partition.topic == topic)
-    }
-
-    /// True if a partition is led and answered for.
-    pub(super) fn is_led(&self, topic: &str) -> bool {
-        let partition = self.partition(topic);
-        partition.is_some_and(|partition| partition.serving().is_some())
-    }
-
-    /// What those read of a partition who want only what is committed, from an offset on, and how far they get.
-    fn read(&self, number: usize, from: Offset) -> Option<(Vec<(Offset, Value)>, Offset)> {
-        let partition = self.partition(TOPICS[number])?;
-        let (_, log) = partition.serving()?;
-        let stable = partition.stable();
-        let disk = self.rig.disk(&partition.folder())?;
-        let indexed = log.transactions.indexed(0, stable);
-        let indexed = indexed.iter().flat_map(|piece| disk.indexed(piece));
-        let mut aborted = log.transactions.aborted(0, stable);
-        aborted.extend(indexed);
-        aborted.sort_by_key(|one| one.first);
-        let mut aborted = PassOver::new(aborted);
-        let mut all = Vec::new();
-        for batch in disk.read(stable).filter_map(check_stored) {
-            let header = batch.header();
-            if aborted.is_aborted(header) || header.is_control() || header.base_offset < from {
-                continue;
-            }
-            for record in read::Records::of(&batch).flatten() {
-                let number = record.value.and_then(|value| value.first().copied());
-                let value = Value {
-                    producer: number.map_or(u64::MAX, u64::from),
-                    number: 0,
-                };
-                all.push((record.offset, value));
-            }
-        }
-        Some((all, stable))
-    }
-
     /// What needs no step of its own, and what consumers read meanwhile.
     pub(super) fn observe(&mut self) {
         self.rig.settle();
-        for (number, topic) in TOPICS.iter().enumerate() {
-            let stable = self.partition(topic).map_or(0, Partition::stable);
-            let upto = self.shown.get(&(number as i32)).map_or(0, |shown| shown.1);
-            if stable > upto
-                && let Some((read, upto)) = self.read(number, upto)
-            {
-                let shown = self.shown.entry(number as i32).or_default();
-                shown.0.extend(read);
-                shown.1 = upto;
-            }
-        }
+        self.history.consume(&self.rig);
     }
 
-    /// All that was decided is carried out, and nothing is on its way.
-    fn is_at_rest(&self) -> bool {
-        let node = self.rig.node.as_ref().filter(|node| node.is_serving());
-        let mut coordinators = node.into_iter().flat_map(Node::transactions);
-        let coordinates = coordinators.next().is_some_and(|one| {
-            let mut all = one.state.all.values();
-            !all.any(|one| one.is_ending())
-        });
-        coordinates && LED.iter().all(|topic| self.is_led(topic))
-    }
-
-    /// What producers know and consumers read now. `sure`: what producers were told is to be seen already.
-    fn ledger(&self, sure: bool) -> Ledger {
-        let fate = |fate: &Fate| match fate {
-            Fate::Committed if !sure => Fate::Unknown,
-            fate => *fate,
-        };
-        let written = self.fates.iter().enumerate().map(|(number, known)| {
-            let is_alone = self.alone.contains(&number);
-            let topics = if is_alone { 0 } else { TOPICS.len() as i32 };
-            let written = Written {
-                records: (0..topics).map(|topic| (topic, 1)).collect(),
-                offset: true,
-                fate: fate(known),
-                ..Written::default()
-            };
-            (number as u64, written)
-        });
-        let mut ledger = Ledger {
-            written: written.collect(),
-            committed: self.committed(),
-            ..Ledger::default()
-        };
-        for number in 0..TOPICS.len() {
-            let key = number as i32;
-            if let Some((read, _)) = self.read(number, 0) {
-                ledger.read.insert(key, read);
-                let shown = self.shown.get(&key);
-                ledger
-                    .read_before
-                    .extend(shown.map(|shown| (key, shown.clone())));
-            }
-        }
-        ledger
-    }
-
-    /// Where the group is.
-    fn committed(&self) -> Offset {
-        let mut coordinators = self.rig.node.iter().flat_map(Node::coordinators);
-        let offsets = coordinators.find_map(|one| one.state.offsets.get(&GROUP));
-        let one = offsets.and_then(|offsets| offsets.get(&(Str::from_static(TOPICS[0]), 0)));
-        one.map_or(-1, |one| one.offset)
-    }
-
-    /// Nothing is read that does not count, and what was read stays; once all is carried out, each transaction is there as a whole or not at all.
     pub(super) fn is_right(&self) -> bool {
-        if self.is_at_rest() {
-            return judge(&self.ledger(true)).is_ok();
-        }
-        let ledger = self.ledger(false);
-        let judges = [reads_what_counts, keeps_order, reads_what_stays];
-        judges.iter().all(|judge| judge(&ledger).is_ok())
+        self.history.is_right(&self.rig)
     }
 
-    /// Nobody who reads is sent back.
     pub(super) fn is_stable(&self) -> bool {
-        self.shown.iter().all(|(number, (_, upto))| {
-            let partition = self.partition(TOPICS[*number as usize]);
-            let serving = partition.filter(|partition| partition.serving().is_some());
-            serving.is_none_or(|partition| partition.stable() >= *upto)
-        })
+        self.history.is_stable(&self.rig)
     }
 
     pub(super) fn is_sound(&self) -> bool {
@@ -389,7 +245,7 @@ impl World {
             world.rig.start(&config());
         }
         for topic in LED {
-            if !world.is_led(topic) {
+            if !world.rig.is_led(topic) {
                 world.rig.elect(topic, 1);
             }
         }
@@ -408,7 +264,7 @@ impl World {
                 world.rig.settle();
             }
         }
-        world.has_ended() && world.is_right() && world.is_stable() && world.knows_again()
+        world.rig.has_ended() && world.is_right() && world.is_stable() && world.knows_again()
     }
 
     /// Its coordinators know the same once their logs were compacted and they read them again.
@@ -421,38 +277,4 @@ impl World {
         self.flush_all();
         self.is_right()
     }
-
-    /// Nobody knows of a transaction that is open.
-    fn has_ended(&self) -> bool {
-        let node = self.rig.node.iter();
-        let is_open = |partition: &Partition| partition.stable() < partition.hw();
-        let none_open = !node.clone().flat_map(Node::partitions).any(is_open);
-        let none_pending = node
-            .flat_map(Node::coordinators)
-            .all(|one| one.state.pending == Pending::default());
-        self.is_at_rest() && none_open && none_pending && !self.is_ongoing()
-    }
-
-    /// The coordinator has a transaction that is open.
-    pub(super) fn is_ongoing(&self) -> bool {
-        let mut coordinators = self.rig.node.iter().flat_map(Node::transactions);
-        coordinators.any(|one| {
-            let mut all = one.state.all.values();
-            all.any(|one| one.phase == TransactionPhase::Ongoing)
-        })
-    }
-
-    /// How many transactions are read of a partition.
-    pub(super) fn transactions_read(&self) -> usize {
-        self.shown
-            .values()
-            .map(|(read, _)| read.len())
-            .max()
-            .unwrap_or(0)
-    }
-}
-
-/// True for timers by which transactions end.
-fn ends(timer: &TimerId) -> bool {
-    matches!(timer, TimerId::Transaction { .. } | TimerId::Markers { .. })
 }
