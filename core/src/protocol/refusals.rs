@@ -90,13 +90,34 @@ as_a_whole! {
     DescribeDelegationTokenResponse,
 }
 
+/// Returns true for success, and for the errors that report a coordinator's state. If the coordinator cannot commit that state, its
+/// successor may decide otherwise, so the client must retry instead.
+fn is_provisional(code: i16) -> bool {
+    let codes = [
+        ErrorCode::None,
+        ErrorCode::ProducerFenced,
+        ErrorCode::InvalidProducerEpoch,
+        ErrorCode::InvalidProducerIdMapping,
+        ErrorCode::InvalidTxnState,
+        ErrorCode::TransactionAbortable,
+        ErrorCode::UnknownMemberId,
+        ErrorCode::FencedInstanceId,
+        ErrorCode::IllegalGeneration,
+        ErrorCode::StaleMemberEpoch,
+        ErrorCode::RebalanceInProgress,
+        ErrorCode::GroupIdNotFound,
+        ErrorCode::NonEmptyGroup,
+    ];
+    codes.iter().any(|one| one.code() == code)
+}
+
 /// Answers that are refused row by row.
 macro_rules! by_rows {
     ($($response:ty: |$body:ident| $rows:expr;)+) => {
         $(impl Refuse for $response {
             fn refuse(&mut self, code: ErrorCode) {
                 let $body = self;
-                $rows.filter(|row| row.error_code == 0).for_each(|row| row.error_code = code.code());
+                $rows.filter(|row| is_provisional(row.error_code)).for_each(|row| row.error_code = code.code());
             }
         })+
     };
@@ -139,7 +160,7 @@ impl Refuse for AddPartitionsToTxnResponse {
         let topics = transactions.flat_map(|transaction| &mut transaction.topic_results);
         let topics = topics.chain(&mut self.results_by_topic_v3_and_below);
         let rows = topics.flat_map(|topic| &mut topic.results_by_partition);
-        rows.filter(|row| row.partition_error_code == 0)
+        rows.filter(|row| is_provisional(row.partition_error_code))
             .for_each(|row| row.partition_error_code = code.code());
     }
 }
@@ -232,4 +253,25 @@ fn rests_on_topics(code: i16) -> bool {
         ErrorCode::UnknownTopicId,
     ];
     codes.iter().any(|one| one.code() == code)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A retry gets GROUP_ID_NOT_FOUND from a deletion that is not committed, and then the coordinator is deposed.
+    #[test]
+    fn an_error_from_uncommitted_state_becomes_retriable() {
+        let mut response = DeleteGroupsResponse::default();
+        response.results.resize_with(2, Default::default);
+        response.results[0].error_code = ErrorCode::GroupIdNotFound.code();
+        response.results[1].error_code = ErrorCode::GroupAuthorizationFailed.code();
+        response.refuse(ErrorCode::NotCoordinator);
+        let codes = [0, 1].map(|row| response.results[row].error_code);
+        let expected = [
+            ErrorCode::NotCoordinator,
+            ErrorCode::GroupAuthorizationFailed,
+        ];
+        assert_eq!(codes, expected.map(ErrorCode::code));
+    }
 }
