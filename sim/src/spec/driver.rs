@@ -9,7 +9,7 @@ use highwater_io_sim::clock;
 
 use super::belief::{Belief, add_new};
 use super::model::{Facts, NOT_IN_TRANSACTION, Phase, Protocol};
-use super::request::{Isolation, LATEST, Reply, Request};
+use super::request::{BEYOND_END, Isolation, LATEST, Reply, Request};
 use super::route::{Attempt, Router};
 use super::script::Script;
 use super::wire::Envelope;
@@ -171,6 +171,7 @@ impl Driver {
                     base_timestamp: clock::wall_ms(),
                     may_time_out: false,
                     may_expire: false,
+                    has_reloaded: false,
                     starts: common.starts,
                 },
                 topic_id,
@@ -244,7 +245,7 @@ impl Driver {
 
     async fn delete_records(&mut self, episode: &mut Episode) -> Option<()> {
         let partition = draw::below(PARTITIONS as u64) as usize;
-        let mut below = 1 << 40;
+        let mut below = BEYOND_END;
         if draw::percent(90) {
             let mut common = self.shared.lock();
             let floor = common.floors.values().map(|it| it[partition]).min()?;
@@ -356,6 +357,7 @@ impl Driver {
 
     /// Adds the states that the episode may have reached by now.
     fn widen(&self, episode: &mut Episode, attempts: &[Request]) -> Facts {
+        let last_load = self.router.last_load(&episode.envelope.name);
         let Envelope {
             facts,
             timeout_ms,
@@ -367,6 +369,7 @@ impl Driver {
         let skew_ms = self.router.client.world.max_skew_ms();
         facts.may_time_out = age_ms + 2 * skew_ms >= i64::from(*timeout_ms);
         facts.may_expire = age_ms >= i64::from(*session_ms);
+        facts.has_reloaded = last_load >= Some(episode.began);
         facts.starts = self.shared.lock().starts;
         episode.belief.widen(facts, attempts);
         *facts

@@ -38,6 +38,8 @@ pub(super) struct Facts {
     pub(super) may_time_out: bool,
     /// The episode is as old as the members' session timeout.
     pub(super) may_expire: bool,
+    /// A coordinator has begun to load the group since the episode began.
+    pub(super) has_reloaded: bool,
     /// Records below these offsets may have been deleted.
     pub(super) starts: Offsets,
 }

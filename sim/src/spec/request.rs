@@ -15,6 +15,9 @@ pub(super) const GROUP: Place = PARTITIONS;
 pub(super) const LATEST: i64 = -1;
 pub(super) const EARLIEST: i64 = -2;
 
+/// An offset that no log reaches.
+pub(super) const BEYOND_END: i64 = 1 << 40;
+
 /// A set of partitions or places, with a bit for each.
 pub(super) type Set = u8;
 

@@ -8,7 +8,7 @@ use highwater_core::coordinator::partition_of;
 use highwater_io_sim::clock;
 
 use super::TOPIC;
-use super::request::{Reply, Request};
+use super::request::{BEYOND_END, Reply, Request};
 use super::wire::{Envelope, REBALANCE_MS};
 use crate::client::Client;
 use crate::events;
@@ -68,6 +68,11 @@ impl Router {
         }
     }
 
+    /// Returns when a coordinator last began to load the group's partition.
+    pub(super) fn last_load(&self, group: &str) -> Option<Duration> {
+        events::last_load(&format!("{OFFSETS}-{}", partition_of(group, self.counts.0)))
+    }
+
     pub(super) async fn attempt(&mut self, envelope: &Envelope, request: &Request) -> Attempt {
         let Some((partition, address)) = self.find(envelope, request).await else {
             return Attempt::NotSent;
@@ -102,6 +107,10 @@ impl Router {
             (Request::Heartbeat(_), Reply::Done)
             | (Request::Sync(_), Reply::Rejected(ErrorCode::RebalanceInProgress)) => {
                 is_latest && !world.was_loading_since(&address, sent)
+            }
+            // As in Kafka, a new leader compares the offset with a high watermark that may still be too low.
+            (&Request::DeleteRecords(_, below), Reply::Rejected(ErrorCode::OffsetOutOfRange)) => {
+                below == BEYOND_END
             }
             // These hold whoever has sent them, because they are about committed records.
             (Request::Produce(..), Reply::Offset(_))

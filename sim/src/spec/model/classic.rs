@@ -14,6 +14,8 @@ pub(in crate::spec) struct Classic {
     pub(in crate::spec) unsynced: Option<Member>,
     /// The member that the coordinator's log has.
     synced: Option<Member>,
+    /// The last member has left or expired. Responses show that before the log has it.
+    is_emptied: bool,
     /// The last generation that had an assignment.
     generation: i32,
     /// A JoinGroup or SyncGroup without a response has left the group in any state.
@@ -22,7 +24,7 @@ pub(in crate::spec) struct Classic {
 
 impl Classic {
     pub(in crate::spec) fn member(&self) -> Option<&Member> {
-        self.unsynced.as_ref().or(self.synced.as_ref())
+        (self.unsynced.as_ref()).or_else(|| self.synced.as_ref().filter(|_| !self.is_emptied))
     }
 
     fn has(&self, id: &Str) -> bool {
@@ -65,7 +67,7 @@ impl State {
             new.is_unknown = true;
         } else {
             (new.unsynced, new.synced) = (None, Some(member.clone()));
-            new.generation = member.1;
+            (new.generation, new.is_emptied) = (member.1, false);
         }
         // The driver assigns the generation's number.
         out.allow(&Reply::Offset(member.1.into()), next);
@@ -102,10 +104,12 @@ impl State {
 
     pub(super) fn drift_classic(&self, facts: &Facts, next: &mut Vec<Self>) {
         let is_unsynced = self.classic.unsynced.is_some();
-        // A new coordinator has only what the log has.
-        next.extend(is_unsynced.then(|| self.with(|it| it.classic.unsynced = None)));
+        if facts.has_reloaded {
+            // A new coordinator has only what the log has.
+            next.push(self.with(|it| (it.classic.unsynced, it.classic.is_emptied) = (None, false)));
+        }
         // The rebalance timeout, within which a member must sync, is always short.
-        if is_unsynced || facts.may_expire && self.classic.synced.is_some() {
+        if is_unsynced || facts.may_expire && self.classic.member().is_some() {
             next.push(self.with(Self::remove_classic_member));
         }
     }
@@ -125,6 +129,7 @@ impl State {
     }
 
     fn remove_classic_member(&mut self) {
-        (self.classic.unsynced, self.classic.synced) = (None, None);
+        self.classic.unsynced = None;
+        self.classic.is_emptied = self.classic.synced.is_some();
     }
 }

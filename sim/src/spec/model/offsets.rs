@@ -76,9 +76,12 @@ impl State {
             return;
         }
         let has_pending = self.offsets.iter().any(|it| it.pending.is_some());
-        // Kafka would delete the pending offsets too: see `docs/compatibility.md`.
-        if has_pending && partition.is_none() {
-            return out.reject(&[NonEmptyGroup], self);
+        // Kafka would delete the pending offsets too: see `docs/compatibility.md`. A request shape may have added some in other topics.
+        if partition.is_none() && self.offsets.iter().any(|it| it.is_unstable) {
+            out.reject(&[NonEmptyGroup], self);
+            if has_pending {
+                return;
+            }
         }
         if !has_pending && self.offsets.iter().all(|it| it.offset.is_none()) {
             out.reject(&[GroupIdNotFound], self);
