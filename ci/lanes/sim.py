@@ -3,9 +3,8 @@
   --first S                 starts at seed S; --seed S runs one seed, and --replay FILE a saved failure
   --short                   runs short seeds, which take all workloads in turn
   --features A,B            runs only the full seeds that draw these features, with their other features off
-  --fresh --minutes N       searches from a random seed, reruns one seed in twenty, and saves each failure shrunk in target/highwater-sim
+  --fresh --minutes N       searches from a random seed, reruns one seed in fifty, and saves each failure shrunk in target/highwater-sim
   --disaster                ends each seed with a restore, unclean elections, a recovery or a lost object
-  --long, --aim PROBE:FAULT replay the longer fault phase, and the fault after a probe, that a search gives to a seed
 
 Unless one seed is replayed, one seed is also run twice, in two processes, and must leave the same trace byte for
 byte: without that no failing seed could be replayed.

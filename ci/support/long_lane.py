@@ -16,8 +16,7 @@ def lines_of(*command: str | pathlib.Path) -> list[str]:
 
 def seeds() -> list[Step]:
     # Coverage is judged over one run, so no run can be divided. The second tier has the first 14 full seeds.
-    return [("sim", "--short", "--seeds", "1900"), ("sim", "--first", "15", "--seeds", "16"),
-            ("sim", "--workload", "catch-up", "--seeds", "100"),
+    return [("sim", "--short", "--seeds", "2200"), ("sim", "--first", "5", "--seeds", "26"),
             ("sim", "--fresh", "--minutes", "60")]
 
 

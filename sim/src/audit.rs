@@ -5,6 +5,7 @@ mod cleanup;
 mod commits;
 mod duties;
 mod histories;
+mod holders;
 mod levels;
 mod logs;
 mod markers;
@@ -17,16 +18,16 @@ use std::collections::BTreeMap;
 
 use highwater::audit::Step;
 use highwater_core::invariant::history::Violation;
-use highwater_core::{BrokerId, Cut, Effect, Node};
+use highwater_core::{BrokerId, Cut, Effect, Event, Node};
 use highwater_io_sim::shadow::{self, Change};
 use madsim::task::NodeId;
 
+pub(crate) use holders::{Holder, Holders};
 pub(crate) use rights::Right;
 
 use crate::events;
 use crate::library::cluster::Machine;
 use crate::plan::Feature;
-use crate::workload::groups::holders;
 use crate::world::World;
 
 type Checked = Result<(), Violation>;
@@ -129,7 +130,9 @@ impl Audit {
         match step {
             Step::Effects(_, []) => Ok(()),
             Step::Event(node, event) => {
-                events::observe_loading(node);
+                if let Event::Request(..) = event {
+                    events::observe_loading(me, node);
+                }
                 self.commits.on_event(me, node, event);
                 if self.world.features.has(Feature::Acls) {
                     self.rights.on_event(me, node, event);

@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use highwater::NodeEvent;
+use highwater_core::coordinator::OFFSETS_TOPIC;
 use highwater_core::invariant::history::Violation;
+use highwater_core::replica::Partition;
 use highwater_core::wire::Uuid;
-use highwater_core::{Epoch, Fault, Notice};
+use highwater_core::{BrokerId, Epoch, Fault, Notice};
 use highwater_io_sim::clock;
 use highwater_raft::Newcomer;
 use madsim::task::NodeId;
@@ -32,7 +34,7 @@ struct Observed {
     elections: BTreeMap<String, BTreeMap<Epoch, (NodeId, Duration)>>,
     expired_leases: BTreeMap<String, Duration>,
     loads: BTreeMap<String, Duration>,
-    /// When each node last handled an event while one of its group coordinators was loading.
+    /// When each node last handled a request while one of its group coordinators was loading.
     loading: BTreeMap<NodeId, Duration>,
     /// Describes two nodes that acted as leader in one epoch.
     two_leaders: Option<String>,
@@ -275,9 +277,12 @@ pub(crate) fn last_load(partition: &str) -> Option<Duration> {
     OBSERVED.with_borrow(|observed| observed.loads.get(partition).copied())
 }
 
-/// Notes that the calling node is about to handle an event.
-pub(crate) fn observe_loading(node: &highwater_core::Node) {
-    if node.coordinators().any(|it| !it.has_read()) {
+/// Notes that the calling node is about to handle a request. A group coordinator counts as loading while its log opens too.
+pub(crate) fn observe_loading(me: BrokerId, node: &highwater_core::Node) {
+    let is_loaded = |log| node.coordinators().any(|it| it.log == log && it.has_read());
+    let mut replicas = node.partitions().filter(|it| it.topic == OFFSETS_TOPIC);
+    let leader = |it: &Partition| node.image().partition(it.topic_id, it.number)?.leader;
+    if replicas.any(|it| leader(it) == Some(me) && !is_loaded(it.id)) {
         let machine = madsim::plugin::node();
         OBSERVED.with_borrow_mut(|observed| observed.loading.insert(machine, clock::mono()));
     }
@@ -447,7 +452,7 @@ impl Observed {
 mod tests {
     use std::path::Path;
 
-    use highwater_core::{BrokerId, LogId};
+    use highwater_core::LogId;
     use madsim::runtime::Runtime;
 
     use super::*;

@@ -82,6 +82,7 @@ pub(crate) struct Nemesis<'a> {
     pub(crate) set_back: RefCell<BTreeSet<i32>>,
     /// The records that must outlive a disaster, once that has happened.
     evidence: RefCell<disaster::Evidence>,
+    last_victim: Cell<i32>,
     /// When each node that is down starts again.
     restarts: RefCell<BTreeMap<i32, Duration>>,
     /// The thread's CPU time when the fault phase began, and when it ended.
@@ -106,6 +107,7 @@ impl<'a> Nemesis<'a> {
             uncertain_voters: RefCell::default(),
             set_back: RefCell::default(),
             evidence: RefCell::default(),
+            last_victim: Cell::default(),
             restarts: RefCell::default(),
             cpu_times: Cell::default(),
         }
@@ -209,8 +211,15 @@ impl<'a> Nemesis<'a> {
         )
     }
 
-    /// Whom a fault strikes: the active controller or a leader, or anybody.
+    /// Returns the last fault's node, the active controller, a leader, or any node.
     fn victim(&self) -> &Machine {
+        if let Some(node) = self
+            .cluster
+            .broker(self.last_victim.get())
+            .filter(|_| draw::percent(25))
+        {
+            return node;
+        }
         let in_charge = self.world.those_in_charge();
         if !in_charge.is_empty()
             && draw::percent(self.plan.aim_percent)
@@ -224,20 +233,21 @@ impl<'a> Nemesis<'a> {
     /// Plans the restart of each node that has gone down. Further faults strike meanwhile.
     fn revive(&self) {
         for node in self.cluster.nodes.iter().filter(|node| node.is_down()) {
-            let mut restarts = self.restarts.borrow_mut();
-            let at = restarts.entry(node.broker).or_default();
-            if *at <= clock::mono() {
-                let downtime =
-                    self.draw_duration(&[20, 1_500, 1_500, 8_000]) / draw::pick(&[1, 1, 50]);
-                *at = clock::mono() + downtime;
-                let node = node.clone();
-                self.undo_after(downtime, move || {
-                    if node.is_down() {
-                        node.restart();
-                    }
-                });
+            if self.restarts.borrow().get(&node.broker) <= Some(&clock::mono()) {
+                let downtime = self.draw_duration(&[20, 1_500, 1_500, 8_000]);
+                self.restart_after(node, downtime / draw::pick(&[1, 1, 50]));
             }
         }
+    }
+
+    fn restart_after(&self, node: &Machine, downtime: Duration) {
+        (self.restarts.borrow_mut()).insert(node.broker, clock::mono() + downtime);
+        let node = node.clone();
+        self.undo_after(downtime, move || {
+            if node.is_down() {
+                node.restart();
+            }
+        });
     }
 
     /// Stops a node in one way or another.
@@ -289,6 +299,7 @@ impl<'a> Nemesis<'a> {
             return;
         }
         timeline::fault(fault.describe(&node.name));
+        self.last_victim.set(node.broker);
         let (phase, damages) = (self.phase(), self.deeds().damages);
         match fault {
             Fault::PowerCut => self.crash(node),

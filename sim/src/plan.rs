@@ -115,8 +115,8 @@ pub(crate) struct Plan {
     pub(crate) groups: Vec<GroupPlan>,
     /// Topics that are deleted and created again all the time.
     pub(crate) reborn: u64,
-    /// Their sum, plus one, is the number of drivers of the specification.
-    pub(crate) ledgers: Vec<u64>,
+    /// The number of drivers of the specification.
+    pub(crate) drivers: u64,
     pub(crate) consumer_group: ConsumerProtocolPlan,
     pub(crate) streams_group: ConsumerProtocolPlan,
     pub(crate) share: SharePlan,
@@ -256,7 +256,7 @@ impl Plan {
             self.transactions_partitions = draw::pick(&[1, 2, 5]);
         }
         self.fault_ms = draw::pick(&[self.fault_ms.clone(), 750..6_000]);
-        self.ledgers.push(draw::within(1..3));
+        self.drivers += draw::within(1..3);
         self.reborn = draw::within(1..4);
         self.record_bytes = draw::pick(&[100, 1_000, 10_000]);
         self.batch_records = draw::pick(&[1, 5, 30]);
@@ -366,7 +366,7 @@ impl Plan {
             consumers: draw::within(1..3),
             groups: vec![GroupPlan::draw()],
             reborn: 1,
-            ledgers: vec![draw::within(1..3)],
+            drivers: draw::within(2..4),
             consumer_group: ConsumerProtocolPlan::draw(),
             streams_group: ConsumerProtocolPlan::draw_streams(),
             share: SharePlan::draw(),

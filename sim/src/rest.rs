@@ -135,7 +135,10 @@ pub(crate) async fn needs_others(
     let exists = |topic: &str| placement.partitions.contains_key(&(topic.to_owned(), 0));
     let may_create = plan.features.has_any(&creators)
         || plan.expiry.is_some()
-        || !exists(OFFSETS)
+        || plan
+            .features
+            .has_any(&[Feature::Groups, Feature::ConsumerGroups])
+            && !exists(OFFSETS)
         || plan.has(Feature::Transactional) && !exists("__transaction_state")
         || !world.topics.iter().all(|topic| exists(&topic.name));
     let mut rows = placement

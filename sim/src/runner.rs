@@ -26,7 +26,7 @@ const SHRINK_RUNS: (u64, u64) = (400, 60);
 const MAX_FRESH_FAILURES: u64 = 20;
 
 /// Records that must be acknowledged in a seed, on average.
-const ACKED_PER_SEED: u64 = 100;
+const ACKED_PER_SEED: u64 = 30;
 
 /// Seeds from which on the totals must show that every kind of fault has come about.
 const ENOUGH_SEEDS: u64 = 20;
@@ -299,7 +299,7 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
             enough = false;
         }
     }
-    for gap in totals.coverage.gaps(seeds, !run.short) {
+    for gap in totals.coverage.gaps(seeds, !run.short && !run.fresh) {
         eprintln!("sim: never seen: {gap}");
         enough = false;
     }

@@ -22,12 +22,9 @@ mod wire;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use highwater_core::Config;
 use highwater_core::wire::Str;
 
 pub(crate) use driver::Driver;
-pub(crate) use model::NOT_IN_TRANSACTION;
-pub(crate) use route::RETRIABLE;
 
 /// The name of the topic. The names of the groups and transactional ids begin with it.
 pub(crate) const TOPIC: Str = Str::from_static("spec");
@@ -36,14 +33,6 @@ const PARTITIONS: usize = 2;
 
 /// An offset for each partition of the topic.
 type Offsets = [i64; PARTITIONS];
-
-/// The session timeout of a classic member whose expiry a driver waits for.
-const SHORT_SESSION_MS: i32 = 300;
-
-/// Lets classic members have short sessions.
-pub(crate) fn configure(config: &mut Config) {
-    config.group_min_session_timeout_ms = SHORT_SESSION_MS;
-}
 
 /// What the drivers of a seed have in common.
 #[derive(Clone, Debug, Default)]

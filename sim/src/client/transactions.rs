@@ -3,6 +3,7 @@
 
 use std::io;
 
+use highwater_core::ErrorCode;
 use highwater_core::records::build::Producer as Identity;
 use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use highwater_core::wire::generated::fetch_request::FetchTopic;
@@ -23,6 +24,30 @@ use highwater_core::wire::{Records, Str};
 use super::groups::{Told, told};
 use super::named::{WHOLE, fetch};
 use super::{Client, Pending, Variable};
+
+/// The retriable errors. A request that gets one may have had its effect.
+pub(crate) const RETRIABLE: [ErrorCode; 11] = [
+    ErrorCode::ConcurrentTransactions,
+    ErrorCode::CoordinatorLoadInProgress,
+    ErrorCode::CoordinatorNotAvailable,
+    ErrorCode::NotCoordinator,
+    ErrorCode::UnknownTopicOrPartition,
+    ErrorCode::LeaderNotAvailable,
+    ErrorCode::NotLeaderOrFollower,
+    ErrorCode::NotEnoughReplicas,
+    ErrorCode::OffsetNotAvailable,
+    ErrorCode::RequestTimedOut,
+    ErrorCode::KafkaStorageError,
+];
+
+/// What a write gets that is not part of an ongoing transaction.
+pub(crate) const NOT_IN_TRANSACTION: &[ErrorCode] = &[
+    ErrorCode::ProducerFenced,
+    ErrorCode::InvalidProducerEpoch,
+    ErrorCode::InvalidProducerIdMapping,
+    ErrorCode::InvalidTxnState,
+    ErrorCode::TransactionAbortable,
+];
 
 /// `key_type` of a transaction.
 const TRANSACTION: i8 = 1;

@@ -347,7 +347,7 @@ impl Crowd<'_> {
     }
 
     fn start_transactions(&mut self) {
-        for index in 0..=self.plan.ledgers.iter().sum() {
+        for index in 0..self.plan.drivers {
             let (shared, plan, finish) =
                 (self.spec.clone(), self.plan.clone(), self.finish.clone());
             self.spawn(

@@ -15,9 +15,20 @@ struct Partition {
     epoch: Epoch,
     /// The acknowledged log start offset, and the latest epoch at that time. A deposed leader may have an earlier start.
     acknowledged: (Offset, Epoch),
+    /// A start that was acknowledged while the ISR may have been below its minimum. It counts once a full ISR has it.
+    pending: Option<Offset>,
     /// The ISR has been below its minimum since the last request was sent.
     was_under_min_isr: bool,
     has_lost_checkpoint: bool,
+}
+
+impl Partition {
+    fn confirm(&mut self, start: Offset) {
+        Exclusion::DeletionOnTooFewReplicas.applies_if(self.has_lost_checkpoint);
+        if start > self.acknowledged.0 {
+            self.acknowledged = (start, self.epoch);
+        }
+    }
 }
 
 thread_local! {
@@ -36,10 +47,10 @@ pub(crate) fn on_request(topic: &Str, number: i32) {
 
 pub(crate) fn on_acknowledged(topic: &Str, number: i32, start: Offset) {
     update(topic, number, |seen| {
-        if !Exclusion::DeletionOnTooFewReplicas.applies_if(seen.was_under_min_isr)
-            && start > seen.acknowledged.0
-        {
-            seen.acknowledged = (start, seen.epoch);
+        if seen.was_under_min_isr {
+            seen.pending = seen.pending.max(Some(start));
+        } else {
+            seen.confirm(start);
         }
     });
 }
@@ -64,10 +75,18 @@ pub(super) fn observe(node: &Node) {
             };
             seen.epoch = seen.epoch.max(leader.epoch);
             seen.was_under_min_isr |= replica.is_under_min_isr();
+            if let Some(start) = seen.pending.filter(|_| leader.epoch == seen.epoch) {
+                if replica.start() < start {
+                    Exclusion::DeletionOnTooFewReplicas.applies_if(seen.pending.take().is_some());
+                } else if !replica.is_under_min_isr() {
+                    seen.pending = None;
+                    seen.confirm(start);
+                }
+            }
             let (start, epoch) = seen.acknowledged;
             if leader.epoch >= epoch
                 && replica.start() < start
-                && !Exclusion::DeletionOnTooFewReplicas.applies_if(seen.has_lost_checkpoint)
+                && !seen.has_lost_checkpoint
             {
                 let what = format!(
                     "{topic}-{number} starts at {} in epoch {}, but {start} was acknowledged in epoch {epoch}",

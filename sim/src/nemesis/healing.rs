@@ -45,7 +45,9 @@ impl<'a> Nemesis<'a> {
 
     /// Returns random nodes that can work without the others.
     pub(crate) fn some_majority(&self) -> Vec<&'a Machine> {
-        self.leave_out(draw::below(self.cluster.nodes.len() as u64))
+        self.leave_out(draw::within(
+            self.plan.is_dense.into()..self.cluster.nodes.len() as u64,
+        ))
     }
 
     /// Tries `attempts` times to leave a random node out. A broker and a majority of the voters remain.

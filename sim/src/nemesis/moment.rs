@@ -19,6 +19,9 @@ const MAX_WAIT: Duration = Duration::from_millis(1_500);
 /// The share of faults that wait for an acknowledgement. Without them, most faults would hit a cluster that is down anyway.
 const AFTER_ACK_PERCENT: u64 = 15;
 
+/// The share of a short seed's faults that follow the one before at once, so that they overlap.
+const BURST_PERCENT: u64 = 30;
+
 impl Nemesis<'_> {
     /// Waits for the moment of a fault, and returns its node. A fault of one message or one file operation strikes here.
     pub(super) async fn moment(&self, fault: Fault, pause: Duration) -> &Machine {
@@ -28,7 +31,8 @@ impl Nemesis<'_> {
                 clock::sleep(Duration::from_millis(20)).await;
             }
         }
-        clock::sleep(pause).await;
+        let is_burst = self.plan.is_dense && draw::percent(BURST_PERCENT);
+        clock::sleep(if is_burst { pause / 20 } else { pause }).await;
         let time = self.draw_duration(&[2_000, 8_000, 40_000]);
         let message = |it| move |node| fault::intercept_next_message(node, it);
         match fault {
@@ -55,7 +59,7 @@ impl Nemesis<'_> {
                 })
                 .await
             }
-            _ if draw::percent(self.plan.timely_percent) => {
+            _ if !is_burst && draw::percent(self.plan.timely_percent) => {
                 let node = self.at_step(Wanted::Any, |_| {}).await;
                 if draw::percent(60) {
                     clock::sleep(Duration::from_millis(draw::skewed(63))).await;

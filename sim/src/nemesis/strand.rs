@@ -33,8 +33,10 @@ impl Nemesis<'_> {
         clock::sleep(draw::ms(1..50)).await;
         self.kill(leader);
         others().for_each(|other| restore_link(leader.id(), other));
-        clock::sleep(Duration::from_secs(1) + self.draw_duration(&[5_000])).await;
-        leader.restart();
+        self.restart_after(
+            leader,
+            Duration::from_secs(1) + self.draw_duration(&[5_000]),
+        );
     }
 }
 

@@ -163,9 +163,8 @@ fn shrink_limits(plan: &Plan, settings: &mut Settings) {
         expiry::configure(&mut settings.config, time);
     }
     plan.consumer_group.configure(&mut settings.config);
-    settings.config.group_min_session_timeout_ms = 1_000;
     plan.streams_group.configure(&mut settings.config);
-    crate::spec::configure(&mut settings.config);
+    settings.config.group_min_session_timeout_ms = 300;
     plan.share.configure(&mut settings.config);
     tiered::configure(settings, plan.remote_cache_bytes);
     settings.config.min_cleanable_ratio = plan.compaction_ratio.to_owned();

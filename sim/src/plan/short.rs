@@ -15,6 +15,19 @@ use crate::nemesis::{CatchUpPlan, FailoverPlan, SlowPlan};
 /// The share of short seeds with three brokers and the default replication and flush settings. The others draw them as full seeds do.
 const DEFAULTS_PERCENT: u64 = 80;
 
+/// Clients that cost little beside a cluster. Any workload with faults has each of them in [`GUEST_PERCENT`] of its seeds.
+const GUESTS: [Feature; 8] = [
+    Feature::Consumers,
+    Feature::Groups,
+    Feature::ConsumerGroups,
+    Feature::StreamsGroups,
+    Feature::Transactions,
+    Feature::WeakAcks,
+    Feature::Topics,
+    Feature::Admin,
+];
+const GUEST_PERCENT: u64 = 12;
+
 /// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read
 /// back and checked at the end.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum)]
@@ -95,6 +108,8 @@ impl Workload {
         use Feature as F;
         match self {
             Self::Produce => &[
+                F::Quotas,
+                F::Compressed,
                 F::FetchSessions,
                 F::FollowerReads,
                 F::Trimmed,
@@ -102,6 +117,7 @@ impl Workload {
             ],
             Self::AtLeastOnce | Self::AtMostOnce => &[F::Growing, F::Moves],
             Self::ExactlyOnce => &[F::Moves, F::Tiered],
+            Self::Admin | Self::Topics => &[F::Roles],
             Self::Tiered => &[
                 F::Trimmed,
                 F::Trimmed,
@@ -124,10 +140,10 @@ impl Workload {
     /// Returns its share of a search's time, which follows the amount of code that only this workload runs.
     pub(crate) fn weight(self) -> u32 {
         match self {
-            Self::Share => 8,
-            Self::Tiered | Self::ExactlyOnce | Self::Mirror => 5,
-            Self::Table | Self::Produce | Self::ConsumerProtocol | Self::Backup => 3,
-            Self::Slow | Self::Admin | Self::Application | Self::StreamsProtocol => 1,
+            Self::ExactlyOnce | Self::Share => 6,
+            Self::Tiered => 4,
+            Self::Produce | Self::Corruption | Self::Journal | Self::Backup => 3,
+            Self::Slow | Self::CatchUp | Self::Admin | Self::Application => 1,
             _ => 2,
         }
     }
@@ -171,6 +187,14 @@ impl Plan {
         );
         for &feature in workload.companions().iter().filter(|_| draw::percent(25)) {
             features.set(feature, true);
+        }
+        if !matches!(
+            workload,
+            Workload::Expiry | Workload::Slow | Workload::CatchUp
+        ) {
+            for guest in GUESTS.into_iter().filter(|_| draw::percent(GUEST_PERCENT)) {
+                features.set(guest, true);
+            }
         }
         let mut plan = Self::draw_with(features);
         plan.condense();
@@ -230,11 +254,14 @@ impl Plan {
         let usual = [Fault::Partition, Fault::HeldMessage];
         self.faults
             .extend(usual.repeat(self.faults.len().div_ceil(8)));
-        self.fault_ms = 0..draw::pick(&[30, 100, 300]);
-        self.safety = draw::ms(2_000..12_000);
+        self.fault_ms = 0..draw::pick(&[20, 100, 300]);
+        self.safety = draw::ms(4_000..12_000);
+        self.compaction_ms = self.compaction_ms.max(draw::pick(&[50, 250]));
         // Records and checkpoints take most of a seed's time, and a fault needs only a few of them.
         self.pause_ms = 0..draw::pick(&[200, 500, 500]);
-        self.checkpoint_bytes = self.checkpoint_bytes.max(draw::pick(&[1, 500, 500]));
+        self.checkpoint_bytes = self
+            .checkpoint_bytes
+            .max(draw::pick(&[1, 1_000, 2_000, 2_000]));
     }
 
     /// Uses three replicas, of which one may lose its disk.

@@ -17,13 +17,16 @@ const PLAN_STREAM: u64 = 1 << 61;
 const STEPS_STREAM: u64 = PLAN_STREAM + 1;
 
 /// The share of short seeds that have one of the long recovery phases.
-const LONG_RECOVERY_PERCENT: u64 = 15;
+const LONG_RECOVERY_PERCENT: u64 = 20;
 
 /// The share of seeds that keep their last faults for a while. Their groups have no further members afterwards.
 const HOLD_PERCENT: u64 = 35;
 
 /// The full seeds up to this one are the fixed work of CI and the long lane. They draw no mirror and no backup, which have seeds of their own.
 const FIXED_SEEDS: u64 = 30;
+
+/// The waits for steps and acknowledgements leave no time for more faults than this.
+const MAX_STEPS: usize = 120;
 
 /// The name of a full seed in its script.
 const FULL: &str = "full";
@@ -134,7 +137,10 @@ fn draw_steps(plan: &Plan) -> Vec<Step> {
     steps.extend(plan.has_disk_errors().then_some(Step::DiskErrors));
     steps.extend(plan.has_clock_skew().then_some(Step::ClockSkew));
     let mut at_ms = 0;
-    while plan.slow.is_none() && Duration::from_millis(at_ms) < plan.safety {
+    while plan.slow.is_none()
+        && Duration::from_millis(at_ms) < plan.safety
+        && steps.len() < MAX_STEPS
+    {
         at_ms += draw::within(plan.fault_ms.clone());
         steps.push(Step::Fault {
             at_ms,
@@ -165,6 +171,7 @@ fn draw_recovery(plan: &Plan, forces_disaster: bool) -> Vec<Recovery> {
     } else if draw::percent(LONG_RECOVERY_PERCENT) {
         phases.push(draw::pick(&[
             R::IsolateMinority,
+            R::IsolateMinority,
             R::Trial,
             R::Trial,
             R::Mistake,
@@ -175,7 +182,7 @@ fn draw_recovery(plan: &Plan, forces_disaster: bool) -> Vec<Recovery> {
     let chances = [
         (R::Hold, HOLD_PERCENT),
         (R::RestartOne, 30),
-        (R::StayDead, 50),
+        (R::StayDead, 70),
         (R::RestartAll, 30),
     ];
     phases.extend(

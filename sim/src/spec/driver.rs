@@ -8,13 +8,14 @@ use highwater_core::{Config, ErrorCode};
 use highwater_io_sim::clock;
 
 use super::belief::{Belief, add_new};
-use super::model::{Facts, NOT_IN_TRANSACTION, Phase, Protocol};
+use super::model::{Facts, Phase, Protocol};
 use super::request::{BEYOND_END, Isolation, LATEST, Reply, Request};
 use super::route::{Attempt, Router};
 use super::script::Script;
 use super::wire::Envelope;
-use super::{PARTITIONS, SHORT_SESSION_MS, Shared, TOPIC};
+use super::{PARTITIONS, Shared, TOPIC};
 use crate::client::Client;
+use crate::client::transactions::NOT_IN_TRANSACTION;
 use crate::library::draw;
 use crate::plan::{Feature, Plan};
 use crate::workload::{Signal, tiered};
@@ -140,7 +141,7 @@ impl Driver {
 
     fn begin(&self, number: u64, topic_id: Uuid, idempotent_id: i64) -> Episode {
         let config = &self.config;
-        let min_session_ms = config.group_min_session_timeout_ms.max(SHORT_SESSION_MS);
+        let min_session_ms = config.group_min_session_timeout_ms;
         let protocols = [
             (
                 Protocol::Classic,

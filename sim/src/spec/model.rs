@@ -14,7 +14,6 @@ use highwater_core::ErrorCode;
 use super::request::{Reply, Request};
 use super::{Offsets, PARTITIONS};
 
-pub(crate) use transaction::NOT_IN_TRANSACTION;
 pub(super) use transaction::Phase;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -11,27 +11,13 @@ use super::TOPIC;
 use super::request::{BEYOND_END, Reply, Request};
 use super::wire::{Envelope, REBALANCE_MS};
 use crate::client::Client;
+use crate::client::transactions::RETRIABLE;
 use crate::events;
 use crate::world::OFFSETS;
 
 /// How long the first attempt waits for a response. Each timeout adds as much, so that slow disks and quotas only delay a driver.
 pub(super) const TIMEOUT: Duration = Duration::from_millis(300);
 const MAX_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// The retriable errors. A request that gets one may have had its effect.
-pub(crate) const RETRIABLE: [ErrorCode; 11] = [
-    ErrorCode::ConcurrentTransactions,
-    ErrorCode::CoordinatorLoadInProgress,
-    ErrorCode::CoordinatorNotAvailable,
-    ErrorCode::NotCoordinator,
-    ErrorCode::UnknownTopicOrPartition,
-    ErrorCode::LeaderNotAvailable,
-    ErrorCode::NotLeaderOrFollower,
-    ErrorCode::NotEnoughReplicas,
-    ErrorCode::OffsetNotAvailable,
-    ErrorCode::RequestTimedOut,
-    ErrorCode::KafkaStorageError,
-];
 
 #[derive(Debug)]
 pub(super) enum Attempt {

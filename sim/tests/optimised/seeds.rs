@@ -36,13 +36,13 @@ fn exactly_once_under_crashes_and_partitions() {
 /// From 200 seeds on, the simulator fails if a kind of fault or of event never occurred.
 #[test]
 fn short_seeds_pass_and_cover_every_fault_and_event() {
-    assert_eq!(pass("--short --seeds 240")["seeds"], 240);
+    assert_eq!(pass("--short --seeds 300")["seeds"], 300);
 }
 
-/// Seed 15 takes longer than all of these together, because it writes 16,000 segments. The long lane continues from there.
+/// The long lane continues from there.
 #[test]
 fn full_seeds_pass_with_the_features_that_they_draw() {
-    assert_eq!(pass("--seeds 14")["seeds"], 14);
+    assert_eq!(pass("--seeds 4")["seeds"], 4);
 }
 
 #[test]

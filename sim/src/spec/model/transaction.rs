@@ -1,24 +1,13 @@
 //! The transaction coordinator (KIP-98, KIP-360, KIP-890).
 
-use highwater_core::ErrorCode::{
-    self, InvalidProducerEpoch, InvalidProducerIdMapping, InvalidTxnState, ProducerFenced,
-    TransactionAbortable,
-};
+use highwater_core::ErrorCode::{self, InvalidProducerEpoch, InvalidTxnState, ProducerFenced};
 
 use super::{Facts, State, Step};
+use crate::client::transactions::NOT_IN_TRANSACTION;
 use crate::spec::request::{GROUP, Place, Reply, Set, has};
 
 /// Old versions of the requests get the second code.
 const FENCED: &[ErrorCode] = &[ProducerFenced, InvalidProducerEpoch];
-
-/// What a write gets that is not part of an ongoing transaction.
-pub(crate) const NOT_IN_TRANSACTION: &[ErrorCode] = &[
-    ProducerFenced,
-    InvalidProducerEpoch,
-    InvalidProducerIdMapping,
-    InvalidTxnState,
-    TransactionAbortable,
-];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(in crate::spec) enum Phase {

@@ -20,7 +20,8 @@ use reading::Reading;
 use streams::StreamsPlan;
 
 use super::Signal;
-use super::groups::{Book, Holder, reached};
+use super::groups::{Book, reached};
+use crate::audit::Holder;
 use crate::client::Client;
 use crate::client::groups::Membership;
 use crate::library::draw;

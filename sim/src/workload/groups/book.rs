@@ -12,7 +12,7 @@ use highwater_core::mutant;
 use highwater_core::wire::Str;
 use highwater_io_sim::clock;
 
-use super::holders::Holders;
+use crate::audit::Holders;
 use crate::client::Client;
 use crate::client::groups::Told;
 use crate::exclusions::Exclusion;

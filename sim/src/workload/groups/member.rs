@@ -12,7 +12,7 @@ use highwater_io_sim::clock;
 
 use super::assign;
 use super::book::Book;
-use super::holders::Holder;
+use crate::audit::Holder;
 use crate::client::groups::{Membership, Told};
 use crate::events;
 use crate::exclusions::Exclusion;

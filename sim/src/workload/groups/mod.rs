@@ -2,7 +2,6 @@
 
 mod assign;
 mod book;
-pub(crate) mod holders;
 mod member;
 
 use std::collections::BTreeMap;
@@ -12,7 +11,6 @@ use highwater_core::wire::Str;
 use highwater_io_sim::clock;
 
 pub(crate) use book::Book;
-pub(crate) use holders::Holder;
 use member::{Member, Seat};
 
 use super::Signal;

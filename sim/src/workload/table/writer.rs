@@ -13,11 +13,10 @@ use highwater_io_sim::clock;
 
 use super::find_leader;
 use crate::client::Client;
-use crate::client::transactions::Transactional;
+use crate::client::transactions::{NOT_IN_TRANSACTION, RETRIABLE, Transactional};
 use crate::events::{self, Kind};
 use crate::library::draw;
 use crate::plan::Feature;
-use crate::spec::{NOT_IN_TRANSACTION, RETRIABLE};
 use crate::topic::Row;
 use crate::workload::Signal;
 

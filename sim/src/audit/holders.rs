@@ -69,7 +69,7 @@ impl Holding {
 }
 
 /// Notes which members the node has, if it is their latest coordinator.
-pub(crate) fn observe(node: &Node) {
+pub(super) fn observe(node: &Node) {
     GROUPS.with_borrow(|groups| {
         for coordinator in node
             .coordinators()
@@ -107,7 +107,7 @@ fn has_member(groups: &Groups, name: &str, (id, generation): &(Str, i32)) -> boo
 pub(crate) struct Holders(Arc<Mutex<BTreeMap<u64, Holding>>>);
 
 impl Holders {
-    pub(super) fn of(group: &str) -> Self {
+    pub(crate) fn of(group: &str) -> Self {
         let holders = Self::default();
         GROUPS.with_borrow_mut(|groups| groups.push((group.into(), holders.clone())));
         holders
