@@ -271,9 +271,6 @@ impl Checkpoints {
                 }
                 // Without it a restart knows less of what may not be missing.
                 Next::Mark(folder, (committed, in_use)) => {
-                    (in_use.files.rolling)
-                        .on_commit_point(&folder, committed.offset)
-                        .await;
                     if let Err(error) = write_checked(
                         &folder.join(MARK),
                         Open::Create,

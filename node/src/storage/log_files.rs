@@ -12,7 +12,6 @@ use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
 use super::commit::FlushDone;
 use super::journal::IdFile;
-use super::rolling::Rolling;
 use super::sync_state::{DescriptorBudget, Fsync, SyncState};
 use super::tail::Tail;
 use super::write_behind::Scheduled;
@@ -31,7 +30,6 @@ pub(super) struct LogFiles {
     /// Its file in `highwater.held`, once a commit point has been written.
     pub(super) held: std::sync::OnceLock<PathBuf>,
     pub(super) id_file: IdFile,
-    pub(super) rolling: Rolling,
     pub(super) tail: Arc<Tail>,
     pub(super) scheduled: Scheduled,
     pub(super) unsynced: SyncState,
@@ -56,7 +54,6 @@ impl LogFiles {
             log,
             id_file: IdFile::new(&directory),
             directory,
-            rolling: Rolling::default(),
             held: std::sync::OnceLock::new(),
             tail: Arc::default(),
             scheduled: Scheduled::default(),

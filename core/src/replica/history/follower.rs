@@ -40,8 +40,12 @@ impl Partition {
         let was_compacted = self.was_compacted() || image.elected_end(key).was_compacted;
         let has_other_start = log.start().max(uploaded) != part.log_start.max(uploaded);
         // A follower that was down has only missed the leader's retention.
-        let has_expired =
-            log.start() < part.log_start && self.has_expired(turn, log, part.log_start);
+        let has_expired = log.start() < part.log_start
+            && self.settings.retention_ms.is_some_and(|ms| {
+                let segments = log.segments.iter();
+                let mut deleted = segments.take_while(|it| it.base < part.log_start);
+                deleted.all(|it| it.max_timestamp < turn.now.wall.0.saturating_sub(ms))
+            });
         let must_keep = match turn.later_metadata_nodes().next() {
             Some(_) => has_other_start || was_compacted,
             None => has_other_start && !has_expired,
@@ -50,14 +54,6 @@ impl Partition {
             true => Err(self.overrule(Cause::OutdatedConfigs, part.high_watermark)),
             false => Ok(()),
         }
-    }
-
-    /// Returns true if `retention.ms` lets go of the log's segments that start below `offset`.
-    fn has_expired(&self, turn: &Turn<'_>, log: &Log, offset: Offset) -> bool {
-        self.settings.retention_ms.is_some_and(|ms| {
-            let mut segments = log.segments.iter().take_while(|it| it.base < offset);
-            segments.all(|it| it.max_timestamp < turn.now.wall.0.saturating_sub(ms))
-        })
     }
 
     /// Checks that a log which was opened without a checkpoint has not lost its first segments.
@@ -110,11 +106,8 @@ impl Partition {
         };
         let is_beyond_leader =
             part.error_code == ErrorCode::OffsetOutOfRange.code() && log.end() > part.log_start;
-        // Unused objects may still have other records at its offsets, and the health check cannot read those. No report is due
-        // for records that have expired anyway.
-        let is_passed = self.provenance.was_put_back
-            && self.ends_before_remote(turn, log)
-            && !self.has_expired(turn, log, log.end());
+        // Unused objects may still have other records at its offsets, and the health check cannot read those.
+        let is_passed = self.provenance.was_put_back && self.ends_before_remote(turn, log);
         if (is_beyond_leader || is_passed) && !is_accepted {
             let leader_end = part.high_watermark.max(part.log_start);
             self.report_rollback(turn, cause, leader_end, self.hw());
