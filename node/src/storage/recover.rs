@@ -117,6 +117,7 @@ pub(super) async fn recover(
     // A truncation has fsynced the log through the descriptors that wrote it. A rewrite would need space on a copy-on-write file system.
     let rewrite_piece = cut.is_none().then_some(piece);
     settle(&folder, &files, &recovered, from, rewrite_piece).await?;
+    rolling::unmark_all(&folder, &entries).await?;
     Ok(Ok(OpenedFolder {
         folder,
         recovered,
@@ -157,7 +158,7 @@ async fn quarantine_segments(folder: &Path, files: &[SegmentFile], end: Offset) 
             event = "segment_behind_gap",
             file = %kept.display(),
             end,
-            "segment follows a gap in the offsets, and was renamed"
+            "segment follows a gap in the offsets, and was renamed; with flush=os a power loss can cause that"
         );
     }
     Ok(())
@@ -174,6 +175,7 @@ pub(super) async fn begin_anew(folder: PathBuf, checkpoint: Bytes) -> io::Result
     }
     let recovered = Recovered::from_checkpoint(checkpoint).expect("it describes an empty log");
     remove_strays(&folder, &recovered).await?;
+    rolling::unmark_all(&folder, &entries).await?;
     disk::sync_dir(&folder).await?;
     Ok(Ok(OpenedFolder::new(folder, recovered)))
 }
@@ -218,7 +220,7 @@ async fn remove_strays(folder: &Path, recovered: &Recovered) -> io::Result<()> {
             name.ends_with(compact::UNFINISHED) || of_segment && name.ends_with(".new");
         let is_journal_id = JournalId::is_file_name(&name);
         mutant!(JournalIdOutlivesRecovery => is_journal_id = false);
-        if !dir && (stale || unfinished || is_journal_id || rolling::is_file_name(&name)) {
+        if !dir && (stale || unfinished || is_journal_id) {
             disk::remove_file(&folder.join(name)).await?;
         }
     }

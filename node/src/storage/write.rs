@@ -23,7 +23,7 @@ use super::reservation::Reservation;
 use super::sync_state::{DescriptorBudget, MAX_DEFERRED_BYTES};
 use super::table::{OpenLog, Phase};
 use super::write_behind::{Allocation, WRITE_BYTES, WriteBehind};
-use super::{Completion, InUse, Storage};
+use super::{Completion, InUse, Storage, rolling};
 use crate::io::disk::{File, Open};
 use crate::io::{buggify, clock, task};
 use crate::runtime::{Pool, Sender};
@@ -169,7 +169,7 @@ impl Write {
             let _naming = files.naming().await;
             Box::pin(release_allocation(files)).await;
             if self.awaits_fsync {
-                Box::pin(files.rolling.mark(&files.directory, first.segment.base)).await;
+                Box::pin(rolling::mark(&files.directory, first.segment.base)).await?;
             }
             Box::pin(self.file.create()).await?.file()
         } else {

@@ -163,6 +163,13 @@ impl Job {
         if self.has_displaced_file()? {
             return self.missing("a segment file was deleted, moved or replaced in");
         }
+        for (segment, _) in self
+            .written
+            .iter()
+            .filter(|it| self.has_new_segment && it.0.base > 0)
+        {
+            crate::storage::rolling::unmark(&files.directory, segment.base).await?;
+        }
         let has_new_file = has_new_id || self.has_new_segment;
         mutant!(L06NoDirectorySync => has_new_file = has_new_id);
         if has_new_file {

@@ -60,21 +60,21 @@ fn a_segment_behind_a_gap_is_renamed_and_not_deleted() {
 
 #[test]
 fn the_gap_of_a_power_loss_after_a_roll_is_an_incomplete_write() {
+    use crate::storage::rolling;
     for is_committed in [false, true] {
         process::run(async move {
             let (data, mut owner) = Owner::begin().await;
             owner.store().await;
             let (folder, end) = (data.join(FOLDER), owner.log.end());
             drop(owner);
-            let rolling = crate::storage::rolling::Rolling::default();
-            rolling.mark(&folder, end + 5).await;
+            rolling::mark(&folder, end + 5).await.unwrap();
             let bytes = batch(&[NewRecord::default()], Producer::NONE).placed(end + 5, 0);
             replace(&folder.join(SegmentId::new(end + 5).to_string()), &bytes)
                 .await
                 .unwrap();
-            rolling
-                .on_commit_point(&folder, end + 4 + i64::from(is_committed))
-                .await;
+            if is_committed {
+                rolling::unmark(&folder, end + 5).await.unwrap();
+            }
             assert_eq!(recovered(&data).await.unwrap().segments.end(), end);
             let names = super::rig::names(&folder).await;
             let has = |prefix| names.iter().any(|name| name.starts_with(prefix));
