@@ -259,8 +259,9 @@ impl<'a> Led<'a> {
         if record.crc < 0 {
             return Some(has_offset);
         }
-        let read =
-            client.fetch_partition((self.topic, self.partition), record.offset, 1, READ_TIMEOUT);
+        // A log that lacks the record may end there.
+        let wait = READ_TIMEOUT * u32::from(has_offset);
+        let read = client.fetch_partition((self.topic, self.partition), record.offset, 1, wait);
         match read.await {
             // No checksum covers a leader epoch, so the copy's may be corrupt.
             read if !has_offset => {

@@ -107,12 +107,25 @@ impl Partition {
         let is_beyond_leader =
             part.error_code == ErrorCode::OffsetOutOfRange.code() && log.end() > part.log_start;
         // Unused objects may still have other records at its offsets, and the health check cannot read those.
-        let is_passed = self.provenance.was_put_back && self.ends_before_remote(turn, log);
+        let is_passed = self.provenance.was_put_back
+            && self.ends_before_remote(turn, log)
+            && !self.has_expired(turn, log);
         if (is_beyond_leader || is_passed) && !is_accepted {
             let leader_end = part.high_watermark.max(part.log_start);
             self.report_rollback(turn, cause, leader_end, self.hw());
         }
         Err(self.overrule(cause, part.log_start))
+    }
+
+    /// Returns true if `retention.ms` would delete all of the log's records, so that none is missed.
+    fn has_expired(&self, turn: &Turn<'_>, log: &Log) -> bool {
+        self.settings.retention_ms.is_some_and(|ms| {
+            let expired = 0..turn.expiry_time().0.saturating_sub(ms);
+            let mut segments = log.segments.iter().filter(|it| it.size > 0);
+            segments.all(|it| {
+                expired.contains(&it.retained_since(turn.config.retention_counts_arrival))
+            })
+        })
     }
 
     /// Returns true for an empty log that starts after the leader's, which may have other records before it.
