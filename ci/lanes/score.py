@@ -73,11 +73,10 @@ class Scorer:
                 self.failing_controls.append(replay[1])
                 continue
             for mutant in mutants:
-                alone = output if len(mutants) == 1 else self.simulate([*replay[1].split(), "--mutant", mutant])[1]
-                if caught := CAUGHT.search(alone):
+                if caught := CAUGHT.search(self.simulate([*replay[1].split(), "--mutant", mutant])[1]):
                     self.catches[mutant] = Catch(self.spent[mutant], caught[1], replay[1])
             survivors = [it for it in mutants if it not in self.catches]
-            if survivors == mutants:
+            if survivors == mutants and len(mutants) > 1:
                 # They have changed each other's runs, so each half continues by itself.
                 self.search(mutants[1::2], limit)
                 survivors = mutants[::2]

@@ -58,14 +58,14 @@ exclusions! {
     UnwatchedPartition in "electable": "Only the first partitions of a topic are watched, because the check runs after every turn.",
     UncheckedConfirmation in "fencing": "A deposed coordinator confirms its last generation, and one that is loading confirms every heartbeat, as Kafka's does.",
     NoRecovery in "final checks": "A seed that ends with a disaster, or at a limit, never comes to rest.",
-    InjectedLoss in "healthy": "The health check rightly reports a node that has lost fsynced bytes, or has run without its volume.",
-    InjectedState in "healthy": "It also rightly reports dead nodes, wrong clocks, unreadable segments, and groups that commit counters or whose records were deleted.",
-    HealthWarning in "healthy": "A warning does not fail the health check.",
+    InjectedLoss: "The health check rightly reports a node that has lost fsynced bytes, or has run without its volume.",
+    InjectedState: "It also rightly reports dead nodes, wrong clocks, unreadable segments, and groups that commit counters or whose records were deleted.",
+    HealthWarning: "A warning does not fail the health check.",
     UnknownEpoch in "hw-regression": "An old request has no leader epoch, and its broker has had an election meanwhile. A new leader's high watermark may lag.",
     UnknownRetention in "log-start": "The topic's model cannot tell where retention by size, or of a compacted topic, moves the log start.",
     RepeatedMarker in "mirror-back": "The way back stops at a marker that a new coordinator has repeated.",
     LateMembershipRequest in "one-holder": "A request that a member has given up on may still arrive, and release partitions in its name.",
-    SetBackReplica in "one-history": "A replica of the partition has lost fsynced bytes, or has run without its volume.",
+    SetBackReplica: "A quarantine may be right if a replica of its partition has lost fsynced bytes, or has run without its volume.",
     RecoverySampled in "recoverable": "A busy seed recovers a copy of the disk only as often as its time allows.",
     UnknownShareReset in "share-finished": "After a reset with an unknown outcome, any record of the partition may come again, or never.",
     LockInterrupted in "share-one-holder": "An election, an expired lease or a reset ends the locks of a partition.",
@@ -114,16 +114,17 @@ impl Counts {
         (all > 0).then(|| 100.0 * applied as f64 / all as f64)
     }
 
-    /// Describes each guarded check that was blind too often.
+    /// Describes each guarded check that was blind too often, or never ran.
     pub(crate) fn too_blind(&self) -> impl Iterator<Item = String> {
-        GUARDED.iter().filter_map(|check| {
-            let percent = self
-                .blind_percent(check)
-                .filter(|it| *it > MAX_BLIND_PERCENT)?;
-            Some(format!(
-                "{check} was blind in {percent:.1} % of its occasions"
-            ))
-        })
+        GUARDED
+            .iter()
+            .filter_map(|check| match self.blind_percent(check) {
+                Some(..=MAX_BLIND_PERCENT) => None,
+                Some(percent) => Some(format!(
+                    "{check} was blind in {percent:.1} % of its occasions"
+                )),
+                None => Some(format!("{check} had no occasion")),
+            })
     }
 }
 
@@ -151,7 +152,12 @@ mod tests {
         let read = |is_deposed, is_late| {
             _ = Exclusion::DeposedCoordinator.applies_if(is_deposed)
                 || Exclusion::LateCommit.applies_if(is_late);
-            Vec::from_iter(Counts::of_seed().too_blind())
+            let all = Vec::from_iter(Counts::of_seed().too_blind());
+            assert!(all.contains(&"one-holder had no occasion".to_owned()));
+            Vec::from_iter(
+                all.into_iter()
+                    .filter(|it| it.starts_with("commit-regression")),
+            )
         };
         (0..9).for_each(|_| _ = read(false, false));
         assert!(read(true, false).is_empty());
@@ -159,7 +165,6 @@ mod tests {
             read(false, true),
             ["commit-regression was blind in 18.2 % of its occasions"]
         );
-        assert_eq!(Counts::of_seed().blind_percent("one-holder"), None);
         assert!(
             GUARDED
                 .iter()

@@ -260,7 +260,8 @@ impl Plan {
         self.reborn = draw::within(1..4);
         self.record_bytes = draw::pick(&[100, 1_000, 10_000]);
         self.batch_records = draw::pick(&[1, 5, 30]);
-        self.pause_ms = 0..draw::pick(&[10, 40]);
+        // The load lasts for the whole seed, so large batches come less often.
+        self.pause_ms = 0..draw::pick(&[40, 100]).max(self.record_bytes * self.batch_records / 200);
         self.safety = draw::ms(3_000..draw::pick(&[20_000, 20_000, 60_000]));
     }
 

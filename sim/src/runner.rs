@@ -304,7 +304,9 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
         enough = false;
     }
     for (name, _) in totals.named().iter().filter(|&&(_, count)| count == 0) {
-        let is_drawn = !name.starts_with("disaster") || run.disaster;
+        let is_drawn = !name.starts_with("disaster")
+            || run.disaster
+            || run.fresh && seeds >= crate::coverage::ENOUGH_SEEDS;
         if seeds >= ENOUGH_SEEDS && is_drawn {
             eprintln!("sim: {name} is 0, so that behaviour was not tested");
             enough = false;

@@ -254,10 +254,14 @@ impl World {
         self.state().machines.get(address).copied() == events::latest_leader(partition)
     }
 
+    /// Returns the partition that has a group's state.
+    pub(crate) fn log_of(&self, group: &str) -> String {
+        format!("{OFFSETS}-{}", partition_of(group, self.offsets_partitions))
+    }
+
     /// Returns true if the node at `address` is the latest coordinator of the group.
     pub(crate) fn is_latest_coordinator(&self, address: &str, group: &str) -> bool {
-        let number = partition_of(group, self.offsets_partitions);
-        self.is_latest_leader(address, &format!("{OFFSETS}-{number}"))
+        self.is_latest_leader(address, &self.log_of(group))
     }
 
     /// As [`events::was_loading_since`], for the node at `address`.
@@ -267,7 +271,7 @@ impl World {
 
     /// Returns true if the node at `address` has been the group's latest coordinator since `time`.
     pub(crate) fn has_coordinated_since(&self, address: &str, group: &str, time: Duration) -> bool {
-        let partition = format!("{OFFSETS}-{}", partition_of(group, self.offsets_partitions));
+        let partition = self.log_of(group);
         self.is_latest_leader(address, &partition)
             && events::last_load(&partition).is_some_and(|at| at < time)
     }

@@ -57,7 +57,14 @@ pub(crate) fn on_acknowledged(topic: &Str, number: i32, start: Offset) {
 
 /// Records that a replica's checkpoint, which alone has its log start offset, is corrupt or gone.
 pub(crate) fn on_checkpoint_lost(topic: &Str, number: i32) {
-    update(topic, number, |seen| seen.has_lost_checkpoint = true);
+    update(topic, number, |seen| {
+        // This also ends the check of the last deletion.
+        let was_checked =
+            !std::mem::replace(&mut seen.has_lost_checkpoint, true) && seen.acknowledged.0 > 0;
+        if was_checked {
+            Exclusion::DeletionOnTooFewReplicas.applies_if(true);
+        }
+    });
 }
 
 pub(crate) fn violation() -> Option<Violation> {

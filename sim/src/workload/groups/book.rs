@@ -121,7 +121,11 @@ impl Book {
         let is_deposed = !self
             .world
             .is_latest_coordinator(&client.coordinator(), &self.name);
+        let (coordinator, sent) = (client.coordinator(), clock::mono());
         let told = client.committed(&self.name, partitions).await?;
+        if told.is_ok() {
+            (self.world).answered_as_leader(&coordinator, &self.world.log_of(&self.name), sent);
+        }
         for (&partition, &offset) in told.iter().flatten() {
             let end = self.topic.high_watermarks().greatest(partition);
             if offset > end {
@@ -137,8 +141,11 @@ impl Book {
             if Exclusion::DeposedCoordinator.applies_if(is_deposed) {
                 floor = 0;
             } else if Exclusion::LateCommit.applies_if(is_late) {
+                // A commit that was acknowledged meanwhile stands.
+                if state.committed.get(&partition) == Some(&floor) {
+                    state.committed.insert(partition, offset);
+                }
                 floor = offset;
-                state.committed.insert(partition, offset);
             }
             let delivery = state.deliveries.entry(partition).or_default();
             delivery.starts.push((floor, offset.max(0)));

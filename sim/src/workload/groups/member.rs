@@ -94,8 +94,9 @@ impl Member {
             instance,
             processed: BTreeMap::new(),
             // A member that learns of a rebalance after its end is out, for ever and ever.
-            heartbeat: Duration::from_millis(draw::pick(&[100, 500, 2_000]))
-                .min(Duration::from_millis(plan.rebalance_ms as u64 / 4)),
+            heartbeat: Duration::from_millis(draw::pick(&[100, 500, 2_000])).min(
+                Duration::from_millis(plan.rebalance_ms.min(plan.session_ms) as u64 / 4),
+            ),
             next_heartbeat: Duration::ZERO,
             lost: 0,
             dealt: None,

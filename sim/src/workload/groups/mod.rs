@@ -112,7 +112,7 @@ pub(crate) async fn observe(mut client: Client, plan: GroupPlan, book: Book, sta
             && reached(&mut client, &offsets).await
         {
             if draw::percent(10) {
-                rests(&book, plan.session_ms).await;
+                rests(&book, plan.session_ms, &client.coordinator()).await;
             }
             return stages.over.tell();
         }
@@ -121,7 +121,8 @@ pub(crate) async fn observe(mut client: Client, plan: GroupPlan, book: Book, sta
 }
 
 /// A group whose members all live and say so is left alone: nobody is called together for longer than any session.
-async fn rests(book: &Book, session_ms: i32) {
+async fn rests(book: &Book, session_ms: i32, coordinator: &str) {
+    let began = clock::mono();
     let session = Duration::from_millis(session_ms as u64);
     // Members whose clients died before, or never heard that they are members, go first.
     clock::sleep(session * 2).await;
@@ -130,7 +131,12 @@ async fn rests(book: &Book, session_ms: i32) {
     clock::sleep(session * 3 / 2).await;
     book.world.got_on();
     let after = book.generation();
-    if after != before {
+    // A member may miss its session while it looks for a new coordinator.
+    if after != before
+        && book
+            .world
+            .has_coordinated_since(coordinator, &book.name, began)
+    {
         let what = format!(
             "group {} goes from generation {before} to {after}, although all its members are alive",
             book.name
