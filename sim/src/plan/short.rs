@@ -212,7 +212,11 @@ impl Plan {
             Workload::Corruption => plan.favour_corruption(),
             Workload::Journal => plan.favour_replays(),
             Workload::Table => plan.favour_divergence(),
-            Workload::Mirror | Workload::Backup => plan.record_bytes = 0,
+            // Their commands take seconds, and must get far enough to meet a fault.
+            Workload::Mirror | Workload::Backup => {
+                (plan.record_bytes, plan.fault_ms) = (0, 0..draw::pick(&[300, 2_000]));
+                plan.safety = draw::ms(12_000..24_000);
+            }
             Workload::Expiry => plan.shorten_expiry(),
             Workload::Slow => plan.slow_down(SlowPlan::Failover(FailoverPlan::draw())),
             Workload::CatchUp => plan.limit_follower(CatchUpPlan::draw()),

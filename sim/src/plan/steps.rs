@@ -78,6 +78,10 @@ fn draw_plan(seed: u64, workload: Option<Workload>) -> Plan {
             plan.features.set(Feature::Mirror, draw::percent(30));
             plan.features.set(Feature::Backup, draw::percent(30));
         }
+        // A log of megabytes that is recovered in the smallest pieces opens later than the checks wait.
+        if plan.record_bytes > 1_000 {
+            plan.recovery_piece_bytes = plan.recovery_piece_bytes.max(5_000);
+        }
         plan.features.set(Feature::Shapes, draw::percent(50));
         // The slow scenario is about the default settings.
         plan.features.set(

@@ -227,8 +227,8 @@ impl Contents {
 
     pub(crate) fn check_start(&self, partition: i32, start: Offset) -> Result<(), Violation> {
         let is_known = self.requested_start(partition) == Offset::MAX
-            || !self.has_retention
-                && !(self.retention_ms.is_some() && self.features.has(Feature::Compacted));
+            || !(self.has_retention
+                || self.retention_ms.is_some() && self.features.has(Feature::Compacted));
         match self.max_start(partition) {
             _ if Exclusion::UnknownRetention.applies_if(!is_known) => Ok(()),
             max if start > max => violation(

@@ -23,7 +23,13 @@ fn at_least_once_under_crashes_and_partitions() {
 /// A group that commits before processing processes no record twice.
 #[test]
 fn at_most_once_under_crashes_and_partitions() {
-    check_guarantee("at-most-once", "commits", "LoadOneChunk", "at-most-once");
+    // A broker that loses a commit fails `commit-regression` first, so the mutant is in the consumer.
+    check_guarantee(
+        "at-most-once",
+        "commits",
+        "CommitOrderSwapped",
+        "at-most-once",
+    );
 }
 
 /// A read_committed consumer gets every record of a committed transaction once, and none of an
@@ -55,7 +61,7 @@ fn a_consumer_group_has_one_owner_for_each_partition_and_converges() {
     check_caught(
         "consumer-protocol",
         "ConsumerAssignedBeforeRevoked",
-        "fencing",
+        "one-holder",
     );
 }
 
@@ -80,7 +86,7 @@ fn a_streams_group_has_one_owner_for_each_task_and_converges() {
     check_caught(
         "streams-protocol",
         "StreamsAssignedBeforeRevoked",
-        "fencing",
+        "one-holder",
     );
 }
 

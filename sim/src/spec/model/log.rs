@@ -55,7 +55,7 @@ impl State {
         // A leader may let a producer begin anywhere if it has none of its batches, or only a marker in this epoch.
         let is_unknown = log.is_empty() || batch.is_transactional && last.is_none();
         let is_new = original.is_none() && is_admitted && (is_next || is_unknown);
-        let Some(index) = original.or(is_new.then_some(log.len())) else {
+        let Some(index) = original.or_else(|| is_new.then_some(log.len())) else {
             return;
         };
         log.extend(is_new.then_some(Stored {

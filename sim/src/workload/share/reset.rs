@@ -7,7 +7,7 @@ use highwater_core::wire::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
 use highwater_core::{ErrorCode, Offset};
-use highwater_io_sim::clock;
+use highwater_io_sim::{clock, fault};
 
 use super::{GROUP, Shared};
 use crate::client::Client;
@@ -15,7 +15,7 @@ use crate::events::{self, Kind};
 use crate::library::draw;
 
 /// How long the administrator waits for the sessions of dead members to expire.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PATIENCE: Duration = Duration::from_secs(7);
 
 /// The errors that prove that a request had no effect.
 const REJECTED: [ErrorCode; 4] = [
@@ -31,14 +31,14 @@ pub(super) async fn run(shared: &Shared, client: &mut Client) {
     let _stopped = shared.gate.write().await;
     let partition = client.topic.draw_partition();
     let end = client.topic.high_watermarks().greatest(partition);
-    let (start, deadline) = (
-        draw::below(end as u64 + 1) as Offset,
-        clock::mono() + PATIENCE,
-    );
-    while clock::mono() < deadline && !shared.calm.is_told() {
+    let (start, began) = (draw::below(end as u64 + 1) as Offset, clock::mono());
+    // An unknown outcome would end the checks of the partition, so the administrator repeats the reset until one is confirmed.
+    let mut may_have_reset = false;
+    while clock::mono() < began + PATIENCE * if may_have_reset { 3 } else { 1 } {
         client.back_off().await;
         if !matches!(client.find_coordinator(&GROUP).await, Ok(Ok(())))
             || client.reach(&client.coordinator()).await.is_err()
+            || may_have_reset && fault::has_abandoned_connection(madsim::plugin::node())
         {
             continue;
         }
@@ -52,8 +52,11 @@ pub(super) async fn run(shared: &Shared, client: &mut Client) {
                 return shared.history.on_reset(partition, Some(start));
             }
             Some(code) if REJECTED.iter().any(|one| one.code() == code) => {}
-            _ => return shared.history.on_reset(partition, None),
+            _ => may_have_reset = true,
         }
+    }
+    if may_have_reset {
+        shared.history.on_reset(partition, None);
     }
 }
 
