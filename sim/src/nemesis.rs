@@ -198,7 +198,7 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    /// Draws how long a fault lasts, from one of these limits in a full seed. In a short one it is about a session at most.
+    /// Draws how long a fault lasts, from one of these limits in a full seed. In a short one it is at most four sessions.
     fn draw_duration(&self, limits_ms: &[u64]) -> Duration {
         let session_ms = u64::from(self.plan.session_ms);
         let brief = [session_ms / 6, session_ms, 2 * session_ms, 4 * session_ms];

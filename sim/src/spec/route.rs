@@ -98,7 +98,7 @@ impl Router {
             (&Request::DeleteRecords(_, below), Reply::Rejected(ErrorCode::OffsetOutOfRange)) => {
                 below == BEYOND_END
             }
-            // These hold whoever has sent them, because they are about committed records.
+            // These hold for a response of any broker, because they are about committed records.
             (Request::Produce(..), Reply::Offset(_))
             | (Request::Commit(..), Reply::Done)
             | (_, Reply::Records(_)) => true,
