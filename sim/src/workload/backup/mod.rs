@@ -19,6 +19,7 @@ use highwater_client::mirror::{Cluster, Overrides, Pace, Result};
 use highwater_client::{Config, mirror_retry};
 use highwater_io_sim::{clock, task};
 
+use super::Signal;
 use super::mirror::application::{Application, History};
 use super::mirror::{BACKOFF, create_topics};
 use crate::events;
@@ -65,12 +66,15 @@ async fn operate(world: World, mut config: Config) {
                 application.settle().await;
             }
         };
-        let transferring = operator.transfers.run(&operator.config);
-        tokio::join!(biased; Box::pin(writing), transferring, Box::pin(operator.run_round()));
-        let cuts = operator.catalog.check().await;
-        if !cuts.is_empty() && draw::percent(25) {
-            restores += 1;
-            Box::pin(operator.check_restore(&draw::pick(&cuts), restores)).await;
+        let (before, end) = (operator.catalog.check().await, Signal::default());
+        let transferring = operator.transfers.run(&operator.config, &end);
+        tokio::join!(biased; Box::pin(writing), transferring, Box::pin(operator.run_round(&end)));
+        // Only a restore shows whether a cut is consistent, and the final cut is made without load.
+        for cut in operator.catalog.check().await {
+            if draw::percent(if before.contains(&cut) { 5 } else { 70 }) {
+                restores += 1;
+                Box::pin(operator.check_restore(&cut, restores)).await;
+            }
         }
     }
     application.settle().await;
@@ -98,7 +102,7 @@ struct Operator {
 
 impl Operator {
     /// Runs a backup, and perhaps another one and an expiry at about the same time.
-    async fn run_round(&self) {
+    async fn run_round(&self, end: &Signal) {
         let is_drawn = async |percent| {
             let is_drawn = draw::percent(percent);
             if is_drawn {
@@ -111,6 +115,7 @@ impl Operator {
         let expiring =
             async { is_drawn(50).await && self.command("expire", self.expire(draw_age())).await };
         tokio::join!(biased; creating(100), creating(20), expiring);
+        end.tell();
         self.world.got_on();
     }
 

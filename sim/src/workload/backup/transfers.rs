@@ -20,12 +20,16 @@ use highwater_io_sim::clock;
 use super::SOURCE;
 use super::checks::Checker;
 use crate::library::{draw, timeline};
+use crate::workload::Signal;
 use crate::workload::application::create_topic;
 use crate::workload::mirror::{BACKOFF, persist};
 
 const PARTITIONS: [(&str, i32); 3] = [("debits", 0), ("debits", 1), ("credits", 0)];
 const PRODUCERS: [&str; 2] = ["teller-a", "teller-b"];
 const RETRY_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// For each producer and round. A round can last as long as a transaction's timeout.
+const MAX_TRANSFERS: usize = 40;
 
 struct Transfer {
     producer: &'static str,
@@ -53,24 +57,24 @@ impl Transfers {
         (0..all.len()).filter(|id| all[*id].is_confirmed).collect()
     }
 
-    /// Runs the producers for a while, and leaves no transaction open.
-    pub(super) async fn run(&self, config: &Config) {
-        let [first, second] = PRODUCERS.map(|name| Box::pin(self.run_producer(config, name)));
+    /// Runs the producers until `end`, so that they commit during a cut however long faults delay it. Leaves no transaction open.
+    pub(super) async fn run(&self, config: &Config, end: &Signal) {
+        let [first, second] = PRODUCERS.map(|name| Box::pin(self.run_producer(config, name, end)));
         tokio::join!(biased; first, second);
     }
 
-    async fn run_producer(&self, config: &Config, name: &'static str) {
+    async fn run_producer(&self, config: &Config, name: &'static str, end: &Signal) {
         let mut client = config.client().expect("the nodes' addresses are valid");
         let (id, timeout) = (format!("{SOURCE}{name}"), Duration::from_secs(20));
         let mut producer = persist!(client.transactional_producer(&id, timeout).await?);
-        let (end, pause) = (clock::mono() + draw::ms(100..2_500), draw::pick(&[2, 60]));
-        for _ in 0..20 {
+        let pause = draw::pick(&[2, 60]);
+        for _ in 0..MAX_TRANSFERS {
             if let Err(error) = self.transfer(&mut client, &mut producer, name).await {
                 timeline::note(format_args!("a transfer fails: {error}"));
                 clock::sleep(BACKOFF).await;
                 producer = persist!(client.transactional_producer(&id, timeout).await?);
             }
-            if clock::mono() >= end {
+            if end.is_told() {
                 break;
             }
             clock::sleep(draw::ms(1..pause)).await;
