@@ -6,7 +6,7 @@ use std::cell::Cell;
 use std::fmt;
 
 /// The checks of delivery, offsets and ownership. A run fails if one is blind in more than [`MAX_BLIND_PERCENT`] of its occasions.
-const GUARDED: [&str; 13] = [
+const GUARDED: [&str; 15] = [
     "acked-durable",
     "acked-survive",
     "commit-regression",
@@ -19,6 +19,8 @@ const GUARDED: [&str; 13] = [
     "one-holder",
     "share-finished",
     "share-one-holder",
+    "spec-group",
+    "spec-produce",
     "time-lookup",
 ];
 
@@ -62,13 +64,15 @@ exclusions! {
     InjectedState: "It also rightly reports dead nodes, wrong clocks, unreadable segments, and groups that commit counters or whose records were deleted.",
     HealthWarning: "A warning does not fail the health check.",
     UnknownEpoch in "hw-regression": "An old request has no leader epoch, and its broker has had an election meanwhile. A new leader's high watermark may lag.",
-    UnknownRetention in "log-start": "The topic's model cannot tell where retention by size, or of a compacted topic, moves the log start.",
+    UnknownRetention in "log-start": "The topic's model cannot tell where retention by size moves the log start.",
     RepeatedMarker in "mirror-back": "The way back stops at a marker that a new coordinator has repeated.",
     LateMembershipRequest in "one-holder": "A request that a member has given up on may still arrive, and release partitions in its name.",
     SetBackReplica: "A quarantine may be right if a replica of its partition has lost fsynced bytes, or has run without its volume.",
     RecoverySampled in "recoverable": "A busy seed recovers a copy of the disk only as often as its time allows.",
     UnknownShareReset in "share-finished": "After a reset with an unknown outcome, any record of the partition may come again, or never.",
     LockInterrupted in "share-one-holder": "An election, an expired lease or a reset ends the locks of a partition.",
+    UnknownGeneration in "spec-group": "After a JoinGroup or SyncGroup without a response, the model allows any member and generation until the next join.",
+    UnverifiedWrite in "spec-produce": "A broker may verify a transactional write with a deposed coordinator, so a rejection is wrong only if it lasts.",
     SupersededMatch in "time-lookup": "Compaction may have removed each record that the lookup has passed.",
 }
 

@@ -158,43 +158,29 @@ fn draw_steps(plan: &Plan) -> Vec<Step> {
 /// Draws what follows the faults. Every seed checks that the whole cluster recovers.
 fn draw_recovery(plan: &Plan, forces_disaster: bool) -> Vec<Recovery> {
     use Recovery as R;
+    let draw_each = |chances: [(Recovery, u64); 4]| {
+        let drawn = chances.into_iter().filter(|it| draw::percent(it.1));
+        drawn.map(|it| it.0)
+    };
     let mut phases = Vec::new();
     if !plan.is_dense {
-        let chances = [
+        phases.extend(draw_each([
             (R::IsolateMinority, 70),
             (R::Trial, 70),
             (R::Mistake, 30),
             (R::Disaster, 5),
-        ];
-        phases.extend(
-            chances
-                .iter()
-                .filter(|it| draw::percent(it.1))
-                .map(|it| it.0),
-        );
-    } else if draw::percent(LONG_RECOVERY_PERCENT) {
-        phases.push(draw::pick(&[
-            R::IsolateMinority,
-            R::IsolateMinority,
-            R::Trial,
-            R::Trial,
-            R::Mistake,
-            R::Mistake,
-            R::Disaster,
         ]));
+    } else if draw::percent(LONG_RECOVERY_PERCENT) {
+        let mut long = [R::IsolateMinority, R::Trial, R::Mistake].repeat(2);
+        long.push(R::Disaster);
+        phases.push(draw::pick(&long));
     }
-    let chances = [
+    phases.extend(draw_each([
         (R::Hold, HOLD_PERCENT),
         (R::RestartOne, 30),
         (R::StayDead, 70),
         (R::RestartAll, 30),
-    ];
-    phases.extend(
-        chances
-            .iter()
-            .filter(|it| draw::percent(it.1))
-            .map(|it| it.0),
-    );
+    ]));
     phases.extend(forces_disaster.then_some(R::Disaster));
     phases.retain(|phase| match phase {
         R::Hold | R::Mistake | R::Disaster if plan.slow.is_some() => false,

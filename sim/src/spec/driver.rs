@@ -16,6 +16,7 @@ use super::wire::Envelope;
 use super::{PARTITIONS, Shared, TOPIC};
 use crate::client::Client;
 use crate::client::transactions::NOT_IN_TRANSACTION;
+use crate::exclusions::Exclusion;
 use crate::library::draw;
 use crate::plan::{Feature, Plan};
 use crate::workload::{Signal, tiered};
@@ -327,14 +328,19 @@ impl Driver {
             if let Attempt::Definite(reply) = attempt {
                 let is_unverified = request.addition().is_some()
                     && matches!(reply, Reply::Rejected(code) if NOT_IN_TRANSACTION.contains(&code));
+                let mut likely = Vec::new();
+                if is_unverified {
+                    let facts = self.widen(episode, &attempts);
+                    likely = episode.belief.after(&facts, request, &reply);
+                }
+                let is_excused = request.addition().is_some()
+                    && Exclusion::UnverifiedWrite.applies_if(is_unverified && likely.is_empty());
                 if !is_unverified {
                     self.judge(episode, request, &reply, &attempts)?;
                     break reply;
                 }
-                // The broker may have asked a deposed coordinator, so this shows nothing about the state, and is wrong only if it lasts.
-                let facts = self.widen(episode, &attempts);
-                let mut likely = episode.belief.after(&facts, request, &reply);
-                if !likely.is_empty() {
+                if !is_excused {
+                    // A deposed coordinator may have caused the rejection, so it rules no state out.
                     add_new(&mut likely, std::mem::take(&mut episode.belief.states));
                     episode.belief.states = likely;
                     break reply;
@@ -385,6 +391,10 @@ impl Driver {
     ) -> Option<()> {
         let was_ongoing = episode.belief.states[0].transaction.phase == Phase::Ongoing;
         let facts = self.widen(episode, attempts);
+        if request.property() == "spec-group" {
+            let states = &episode.belief.states;
+            Exclusion::UnknownGeneration.applies_if(states.iter().any(|it| it.classic.is_unknown));
+        }
         let next = episode.belief.after(&facts, request, reply);
         if next.is_empty() {
             let (name, Belief { states, late }) = (&episode.envelope.name, &episode.belief);

@@ -212,10 +212,9 @@ impl Contents {
             None => requested,
             Some(retention_ms) => {
                 let expired_before = clock::wall_ms() + self.max_skew_ms - retention_ms;
-                // Compaction can remove any row, so that the others of its segment decide.
+                // Once compaction has removed a row, the others of its segment decide.
                 let mut rows = self.placed(partition, requested..Offset::MAX);
-                rows.find(|(_, sent, _)| sent.row.timestamp >= expired_before)
-                    .filter(|_| !self.features.has(Feature::Compacted))
+                rows.find(|it| it.1.row.timestamp >= expired_before && !self.may_be_compacted(it))
                     .map_or(Offset::MAX, |(offset, ..)| offset)
             }
         }
@@ -226,9 +225,7 @@ impl Contents {
     }
 
     pub(crate) fn check_start(&self, partition: i32, start: Offset) -> Result<(), Violation> {
-        let is_known = self.requested_start(partition) == Offset::MAX
-            || !(self.has_retention
-                || self.retention_ms.is_some() && self.features.has(Feature::Compacted));
+        let is_known = self.requested_start(partition) == Offset::MAX || !self.has_retention;
         match self.max_start(partition) {
             _ if Exclusion::UnknownRetention.applies_if(!is_known) => Ok(()),
             max if start > max => violation(
@@ -257,6 +254,17 @@ impl Contents {
                     .map_or(Fate::Committed, |number| self.fates[number]),
             )
         })
+    }
+
+    fn may_be_compacted(&self, &(offset, sent, fate): &(Offset, &Sent, Fate)) -> bool {
+        let supersedes = |other: &Sent| {
+            (other.partition, other.row.key) == (sent.partition, sent.row.key)
+                && other.offset.is_none_or(|at| at > offset)
+        };
+        self.features.has(Feature::Compacted)
+            && (fate != Fate::Committed
+                || sent.row.len.is_none()
+                || self.sent.values().rev().any(supersedes))
     }
 
     /// Returns the rows that a reader must now get if it passes their offsets.
@@ -438,21 +446,11 @@ impl Contents {
         found: Option<(i64, Offset)>,
     ) -> Result<(), Violation> {
         let passed = self.max_start(partition)..found.map_or(floor, |(_, offset)| offset);
-        let may_be_compacted = |&(offset, sent, fate): &(Offset, &Sent, Fate)| {
-            let supersedes = |other: &Sent| {
-                (other.partition, other.row.key) == (partition, sent.row.key)
-                    && other.offset.is_none_or(|at| at > offset)
-            };
-            self.features.has(Feature::Compacted)
-                && (fate != Fate::Committed
-                    || sent.row.len.is_none()
-                    || self.sent.values().any(supersedes))
-        };
         let matches = Vec::from_iter(
             self.placed(partition, passed)
                 .filter(|it| it.1.row.timestamp >= time),
         );
-        let has_missed = !matches.iter().all(may_be_compacted);
+        let has_missed = !matches.iter().all(|it| self.may_be_compacted(it));
         Exclusion::SupersededMatch.applies_if(!matches.is_empty() && !has_missed);
         let is_wrong = found.is_some_and(|(timestamp, offset)| {
             timestamp < time
