@@ -250,8 +250,12 @@ async fn settle(
         disk::sync_dir(folder).await?;
     }
     // Of what lies above the last one goes first, so that a crash in between leaves no gap.
-    for file in gone.into_iter().chain(later.into_iter().rev()) {
+    for file in gone.iter().chain(later.iter().rev()) {
         disk::remove_file(&folder.join(file.id.to_string())).await?;
+    }
+    if !later.is_empty() {
+        // After a power loss they could otherwise return behind a shortened segment, which looks like an old copy of the log.
+        disk::sync_dir(folder).await?;
     }
     remove_strays(folder, recovered).await?;
     let mut works = Vec::new();

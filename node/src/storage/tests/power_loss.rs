@@ -182,6 +182,8 @@ where
                 let found = open().await;
                 judge(end, (found.start(), found.end()), done);
                 found.check_files().await;
+                let report = data_folder().await.join(format!("{FOLDER}-rolled-back"));
+                assert!(!disk::exists(&report).await.unwrap(), "after {moment} ms");
             });
             judged.await.expect("it stays up");
             if done {
@@ -270,6 +272,15 @@ fn a_start_offset_without_a_checkpoint_follows_a_truncation_below_it() {
             assert_eq!(Owner::open(data, Arc::default()).await.start(), start);
         });
     }
+}
+
+#[test]
+fn an_interrupted_truncation_leaves_no_gap() {
+    let work = |mut owner: Owner| async move {
+        owner.logs.truncate(ID, Cut::To(0));
+        owner.opened().await;
+    };
+    cut_short(work, |_, found, done| assert!(!done || found == (0, 0)));
 }
 
 #[test]
