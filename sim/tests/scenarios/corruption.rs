@@ -2,11 +2,15 @@
 
 use std::path::Path;
 
+use highwater_client_sim::health;
+use highwater_core::finding::Kind;
 use highwater_core::records::HEADER_LEN;
+use highwater_core::wire::generated::describe_findings_response::ExpectedRecord;
 use highwater_io_sim::fault;
 use highwater_sim::{Cluster, Simulation, sleep};
 
-use crate::roles::{SECOND, partitions, until};
+use crate::forks::findings;
+use crate::roles::{SECOND, client, partitions, until};
 
 const SEGMENT: &str = "/data/t-0/00000000000000000000.log";
 const OFFSET_LOW_BYTE: usize = 7;
@@ -117,11 +121,47 @@ fn a_follower_whose_epoch_starts_one_batch_early_is_rebuilt() {
     });
 }
 
+/// Checks that the health check finds the node's quarantined copy harmless. Returns the record that it has looked for.
+async fn check_copy_is_harmless(cluster: &Cluster, node: i32) -> ExpectedRecord {
+    let health = health::check(&mut client(cluster), &|_| ()).await.unwrap();
+    let kinds = Vec::from_iter(health.findings.iter().map(|it| it.kind));
+    let copies = findings(cluster, node).await.copies;
+    assert!(kinds.contains(&Kind::Quarantined), "{kinds:?}");
+    assert!(!kinds.contains(&Kind::UnrecoveredCopy), "{kinds:?}");
+    copies[0].committed[0].clone()
+}
+
 #[test]
 fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
     simulation().run(async |cluster| {
         let node = corrupt_leader(&cluster, 3, 2, EPOCH_LOW_BYTE).await;
         await_repair(&cluster, node).await;
+        let record = check_copy_is_harmless(&cluster, node).await;
+        assert_eq!((record.offset, record.leader_epoch), (2, 1));
+    });
+}
+
+#[test]
+fn a_corrupt_copy_whose_last_record_is_compacted_and_uploaded_is_no_loss() {
+    use crate::tiering::{EARLIEST_LOCAL, create, offset, offsets, produce};
+
+    let simulation = crate::tiering::simulation().set("log.journal.bytes", "0");
+    simulation.run(async |cluster| {
+        let configs = [
+            ("cleanup.policy", "compact"),
+            ("min.cleanable.dirty.ratio", "0"),
+            ("local.retention.bytes", "-1"),
+            ("local.retention.ms", "20000"),
+        ];
+        create(&cluster, &configs).await;
+        let node = corrupt_leader(&cluster, 3, 1, HEADER_LEN + 9).await;
+        await_repair(&cluster, node).await;
+        produce(&cluster, 6).await;
+        until(async || offset(&cluster, EARLIEST_LOCAL).await > 3).await;
+        let record = check_copy_is_harmless(&cluster, node).await;
+        assert!(record.is_remote && record.leader_epoch == 0, "{record:?}");
+        let offsets = offsets(&cluster).await;
+        assert!(offsets[0] > 2, "{offsets:?}");
     });
 }
 

@@ -9,7 +9,7 @@ use highwater_sim::{Cluster, sleep};
 use crate::deletion::delete_from;
 use crate::forks::{restore, stop, unrecovered};
 use crate::roles::{SECOND, separate_roles, until};
-use crate::tiering::simulation;
+use crate::tiering::{self, EARLIEST, simulation};
 
 /// Enough for their checkpoints to take longer than a bookmark.
 const TOPICS: [&str; 4] = ["a", "b", "c", "d"];
@@ -92,4 +92,36 @@ fn a_power_loss_during_a_quarantine_leaves_no_partition_offline() {
             sleep(SECOND / 100).await;
         }
     });
+}
+
+#[test]
+fn a_returned_volume_is_reported_unless_its_records_have_expired() {
+    for has_expired in [false, true] {
+        let simulation = simulation()
+            .nodes(4)
+            .set("log.retention.check.interval.ms", "500");
+        let simulation = simulation.configure(|settings| separate_roles(settings, 1));
+        simulation.run(async move |cluster| {
+            let retention = if has_expired {
+                ("retention.ms", "20000")
+            } else {
+                ("retention.bytes", "8000")
+            };
+            tiering::create(&cluster, &[retention]).await;
+            tiering::produce(&cluster, 3).await;
+            stop(&cluster, &[2]).await;
+            let volume = fault::copy_disk(cluster.machine(2));
+            fault::wipe(cluster.machine(2));
+            cluster.restart(2);
+            while tiering::offset(&cluster, EARLIEST).await < 4 {
+                tiering::produce(&cluster, 1).await;
+            }
+            stop(&cluster, &[2]).await;
+            restore(&cluster, &[2], &[volume]);
+            until(async || !files_with(&cluster, "-overruled").is_empty()).await;
+            sleep(5 * SECOND).await;
+            let reports = unrecovered(&cluster, 2).await;
+            assert_eq!(reports.is_empty(), has_expired, "{reports}");
+        });
+    }
 }

@@ -40,12 +40,8 @@ impl Partition {
         let was_compacted = self.was_compacted() || image.elected_end(key).was_compacted;
         let has_other_start = log.start().max(uploaded) != part.log_start.max(uploaded);
         // A follower that was down has only missed the leader's retention.
-        let has_expired = log.start() < part.log_start
-            && self.settings.retention_ms.is_some_and(|ms| {
-                let segments = log.segments.iter();
-                let mut deleted = segments.take_while(|it| it.base < part.log_start);
-                deleted.all(|it| it.max_timestamp < turn.now.wall.0.saturating_sub(ms))
-            });
+        let has_expired =
+            log.start() < part.log_start && self.has_expired(turn, log, part.log_start);
         let must_keep = match turn.later_metadata_nodes().next() {
             Some(_) => has_other_start || was_compacted,
             None => has_other_start && !has_expired,
@@ -109,7 +105,7 @@ impl Partition {
         // Unused objects may still have other records at its offsets, and the health check cannot read those.
         let is_passed = self.provenance.was_put_back
             && self.ends_before_remote(turn, log)
-            && !self.has_expired(turn, log);
+            && !self.has_expired(turn, log, log.end());
         if (is_beyond_leader || is_passed) && !is_accepted {
             let leader_end = part.high_watermark.max(part.log_start);
             self.report_rollback(turn, cause, leader_end, self.hw());
@@ -117,14 +113,14 @@ impl Partition {
         Err(self.overrule(cause, part.log_start))
     }
 
-    /// Returns true if `retention.ms` would delete all of the log's records, so that none is missed.
-    fn has_expired(&self, turn: &Turn<'_>, log: &Log) -> bool {
+    /// Returns true if the timestamps of the segments that start below `offset` are older than `retention.ms`.
+    ///
+    /// This only explains what the leader has deleted. Retention's own rule would explain nothing just after a start, when no other node
+    /// has confirmed the clock, and recovered records count as new.
+    fn has_expired(&self, turn: &Turn<'_>, log: &Log, offset: Offset) -> bool {
         self.settings.retention_ms.is_some_and(|ms| {
-            let expired = 0..turn.expiry_time().0.saturating_sub(ms);
-            let mut segments = log.segments.iter().filter(|it| it.size > 0);
-            segments.all(|it| {
-                expired.contains(&it.retained_since(turn.config.retention_counts_arrival))
-            })
+            let mut segments = log.segments.iter().take_while(|it| it.base < offset);
+            segments.all(|it| it.max_timestamp < turn.now.wall.0.saturating_sub(ms))
         })
     }
 
