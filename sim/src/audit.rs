@@ -92,6 +92,14 @@ pub(crate) fn steps() -> u64 {
     STEPS.get()
 }
 
+/// Records that an operator tries to unregister this node.
+pub(crate) fn on_unregister(node: NodeId) {
+    check(node, |audit, broker| {
+        audit.histories.unregistered.insert(broker);
+        Ok(())
+    });
+}
+
 /// Checks a node after its turn.
 pub(crate) fn on_turn(node: &Node) {
     check(madsim::plugin::node(), |audit, me| {
@@ -141,7 +149,7 @@ impl Audit {
                 self.logs.on_event(me, node, event)
             }
             Step::Effects(node, effects) => {
-                self.histories.on_effects(effects)?;
+                self.histories.on_effects(me, effects)?;
                 holders::observe(node);
                 effects.iter().try_for_each(|effect| {
                     self.logs.on_effect(me, node, effect);

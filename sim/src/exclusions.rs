@@ -68,6 +68,7 @@ exclusions! {
     RepeatedMarker in "mirror-back": "The way back stops at a marker that a new coordinator has repeated.",
     LateMembershipRequest in "one-holder": "A request that a member has given up on may still arrive, and release partitions in its name.",
     SetBackReplica: "A quarantine may be right if a replica of its partition has lost fsynced bytes, or has run without its volume.",
+    UnregisteredBroker: "A broker that returns after it was unregistered cannot tell whether it has run on another directory, so it quarantines what it would truncate.",
     RecoverySampled in "recoverable": "A busy seed recovers a copy of the disk only as often as its time allows.",
     UnknownShareReset in "share-finished": "After a reset with an unknown outcome, any record of the partition may come again, or never.",
     LockInterrupted in "share-one-holder": "An election, an expired lease or a reset ends the locks of a partition.",

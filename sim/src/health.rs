@@ -111,7 +111,7 @@ pub(crate) async fn check_passes(
         Exclusion::InjectedState.applies_if(is_injected(found))
             || Exclusion::HealthWarning.applies_if(Problem::of(found.kind).is_warning())
     };
-    let is_true_loss = |found: &Found| {
+    let is_true_loss = |health: &Health, found: &Found| {
         let subject = found.subject.strip_prefix("broker.");
         let node = subject.map_or(found.broker, |id| id.parse().ok());
         let is_set_back = node.is_some_and(|id| set_back.contains(&id));
@@ -120,6 +120,9 @@ pub(crate) async fn check_passes(
             // A tiered log that was put back cannot be compared if its offsets were deleted meanwhile, by size or on request.
             (Kind::RolledBack, Some(Cause::PutBack)) => is_set_back || was_volume_mounted_again(),
             (Kind::RolledBack, _) | (Kind::UnrecoveredCopy, None) => is_set_back,
+            (Kind::UnrecoveredCopy, Some(Cause::Corrupt)) => {
+                is_set_back && is_misnamed(health, found)
+            }
             // With `flush=os`, a follower cannot tell that from a leader that has lost records: see `corrupt_epoch` in the core.
             (Kind::UnrecoveredCopy, Some(Cause::LeaderBehind)) => {
                 is_set_back && plan.flush == FlushPolicy::Os
@@ -130,7 +133,7 @@ pub(crate) async fn check_passes(
     let passed = rest::comes_about(async || {
         let health = checker.check().await?;
         for found in &health.findings {
-            if is_true_loss(found) {
+            if is_true_loss(&health, found) {
                 checker.accept(found).await;
             }
         }
@@ -161,6 +164,15 @@ fn may_have_deleted(world: &World, found: &Found) -> bool {
     let max_start =
         (topic.zip(number.parse().ok())).map(|(it, number)| it.contents().max_start(number));
     max_start.or_else(|| world.requested_start(name)) >= found.offsets.as_ref().map(|it| it.end)
+}
+
+/// Returns true for a copy that records another partition than its name has. After a flipped bit, it equals a misplaced directory.
+fn is_misnamed(health: &Health, found: &Found) -> bool {
+    let reports = (health.seen.reports.all()).filter(|it| Some(it.0) == found.broker);
+    let mut copies = reports.flat_map(|it| &it.1.copies);
+    copies.any(|it| {
+        it.name == found.subject && !it.name.ends_with(&format!("-{}-damaged", it.partition))
+    })
 }
 
 /// Takes `GROUP:TOPIC-PARTITION`. The drivers of the specification, and the workloads that name a group after its topic, commit numbers of their own.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use highwater_core::finding::Cause;
-use highwater_core::{Effect, SegmentOp};
+use highwater_core::{BrokerId, Effect, SegmentOp};
 
 use super::logs::entry_of;
 use super::{Checked, require};
@@ -20,6 +20,8 @@ pub(super) struct Histories {
     set_back: BTreeSet<String>,
     /// A node has lost its disk, its journal or another file that concerns all of its replicas.
     is_node_set_back: bool,
+    /// The brokers that an operator may have unregistered. The controller then forgets which directory they had.
+    pub(super) unregistered: BTreeSet<BrokerId>,
 }
 
 impl Histories {
@@ -30,7 +32,7 @@ impl Histories {
         }
     }
 
-    pub(super) fn on_effects(&self, effects: &[Effect]) -> Checked {
+    pub(super) fn on_effects(&self, me: BrokerId, effects: &[Effect]) -> Checked {
         for pair in effects.windows(2) {
             // An empty log has nothing to compare, so it gives way to a leader that starts earlier. Any other log with this cause is also
             // reported as a rollback, which `healthy` sees.
@@ -51,8 +53,11 @@ impl Histories {
                 let is_set_back = self.is_node_set_back
                     || self.set_back.contains(folder)
                     || events::was_volume_mounted_again();
+                let is_forgotten =
+                    finding.cause == Some(Cause::PutBack) && self.unregistered.contains(&me);
                 require(
-                    Exclusion::SetBackReplica.applies_if(is_set_back),
+                    Exclusion::SetBackReplica.applies_if(is_set_back)
+                        || Exclusion::UnregisteredBroker.applies_if(is_forgotten),
                     "one-history",
                     || format!("{finding:?}"),
                 )?;

@@ -16,7 +16,7 @@ use crate::library::cluster::Machine;
 use crate::library::draw;
 use crate::plan::Feature;
 use crate::workload::table;
-use crate::{events, rest};
+use crate::{audit, events, rest};
 
 /// The longest that a node which was killed may have been heard of for the last time before it.
 pub(super) const LAST_WORDS: Duration = Duration::from_millis(300);
@@ -229,6 +229,7 @@ impl Nemesis<'_> {
         let name = "administrator".to_owned();
         let mut client = rest::client(&self.world, name, &others, FORGOTTEN);
         let (id, world) = (node.broker, self.world.clone());
+        audit::on_unregister(node.id());
         let asking = self.asker().spawn(async move {
             let ends = clock::mono() + FORGOTTEN;
             while clock::mono() < ends {
