@@ -128,10 +128,10 @@ impl Coverage {
 
     /// What was not seen in so many seeds, and must have been: each fault while all was well and while something was not,
     /// each kind of event, each buggify site and, in full seeds, each pair of features.
-    pub(crate) fn gaps(&self, seeds: u64, is_full: bool) -> Vec<String> {
-        if seeds < ENOUGH_SEEDS {
+    pub(crate) fn gaps(&self, seeds: u64, enough: u64, is_full: bool) -> Vec<String> {
+        if seeds < enough {
             if seeds > 1 {
-                eprintln!("sim: coverage gaps are checked only with at least {ENOUGH_SEEDS} seeds");
+                eprintln!("sim: coverage gaps are checked only with at least {enough} seeds");
             }
             return Vec::new();
         }

@@ -31,6 +31,9 @@ const ACKED_PER_SEED: u64 = 30;
 /// Seeds from which on the totals must show that every kind of fault has come about.
 const ENOUGH_SEEDS: u64 = 20;
 
+/// The rarest events occur in one seed of 200, so a shorter search could miss one by chance.
+const ENOUGH_FRESH_SEEDS: u64 = 3_000;
+
 /// A search of this length must reach every probe.
 const LONG_SEARCH_SECONDS: u64 = 3_600;
 
@@ -299,7 +302,15 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
             enough = false;
         }
     }
-    for gap in totals.coverage.gaps(seeds, !run.short && !run.fresh) {
+    let enough_seeds = if run.fresh {
+        ENOUGH_FRESH_SEEDS
+    } else {
+        crate::coverage::ENOUGH_SEEDS
+    };
+    for gap in totals
+        .coverage
+        .gaps(seeds, enough_seeds, !run.short && !run.fresh)
+    {
         eprintln!("sim: never seen: {gap}");
         enough = false;
     }
