@@ -286,6 +286,15 @@ impl Plan {
             faults.retain(|fault| !fault.destroys_data());
         }
         faults.push(Fault::Kill);
+        // Half of a short seed's faults are small ones, between the others.
+        if self.is_dense {
+            let small = [
+                [Fault::HeldMessage; 3].as_slice(),
+                &[Fault::HeldSync, Fault::DroppedMessage],
+            ]
+            .concat();
+            faults.extend(small.repeat(faults.len().div_ceil(5)));
+        }
         faults
     }
 

@@ -13,7 +13,7 @@ use crate::library::cluster::Machine;
 use crate::library::draw;
 use crate::plan::Fault;
 
-/// The longest that a fault waits for the cluster to work again. It waits a third of that for a step.
+/// The longest that a fault waits for the cluster to work again. It waits up to a third of that for a step.
 const MAX_WAIT: Duration = Duration::from_millis(1_500);
 
 /// The share of faults that wait for an acknowledgement. Without them, most faults would hit a cluster that is down anyway.
@@ -25,7 +25,8 @@ const BURST_PERCENT: u64 = 30;
 impl Nemesis<'_> {
     /// Waits for the moment of a fault, and returns its node. A fault of one message or one file operation strikes here.
     pub(super) async fn moment(&self, fault: Fault, pause: Duration) -> &Machine {
-        if draw::percent(AFTER_ACK_PERCENT) {
+        let is_small = self.plan.follows_at_once(fault);
+        if !is_small && draw::percent(AFTER_ACK_PERCENT) {
             let (acked, deadline) = (self.world.counts().0, clock::mono() + MAX_WAIT);
             while self.world.counts().0 == acked && clock::mono() < deadline {
                 clock::sleep(Duration::from_millis(20)).await;
@@ -33,7 +34,11 @@ impl Nemesis<'_> {
         }
         let is_burst = self.plan.is_dense && draw::percent(BURST_PERCENT);
         clock::sleep(if is_burst { pause / 20 } else { pause }).await;
-        let time = self.draw_duration(&[2_000, 8_000, 40_000]);
+        let mut time = self.draw_duration(&[2_000, 8_000, 40_000]);
+        // A brief delay only changes the order of events, and a long one also causes timeouts.
+        if is_small && draw::percent(75) {
+            time /= 20;
+        }
         let message = |it| move |node| fault::intercept_next_message(node, it);
         match fault {
             Fault::HeldMessage => {
@@ -76,7 +81,10 @@ impl Nemesis<'_> {
 
     /// Calls `act` on the node that takes a random step, or on any node if none does, and returns that node.
     async fn at_step(&self, wanted: Wanted, act: impl Fn(NodeId) + Copy + 'static) -> &Machine {
-        let id = timeout(MAX_WAIT / 3, aim::next(wanted, act)).await.ok();
+        // Most steps send a message or use the disk, unless the cluster is down.
+        let is_brief = wanted != Wanted::Any && draw::percent(70);
+        let limit = MAX_WAIT / if is_brief { 15 } else { 3 };
+        let id = timeout(limit, aim::next(wanted, act)).await.ok();
         let chosen = self.cluster.nodes.iter().find(|node| Some(node.id()) == id);
         chosen.unwrap_or_else(|| {
             let node = self.victim();

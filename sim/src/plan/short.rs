@@ -255,11 +255,10 @@ impl Plan {
         if draw::percent(85) {
             self.faults.retain(|fault| !fault.destroys_data());
         }
-        let usual = [Fault::Partition, Fault::HeldMessage];
         self.faults
-            .extend(usual.repeat(self.faults.len().div_ceil(8)));
+            .extend(vec![Fault::Partition; self.faults.len().div_ceil(8)]);
         self.fault_ms = 0..draw::pick(&[20, 100, 300]);
-        self.safety = draw::ms(4_000..12_000);
+        self.safety = draw::ms(6_000..15_000);
         self.compaction_ms = self.compaction_ms.max(draw::pick(&[50, 250]));
         // Records and checkpoints take most of a seed's time, and a fault needs only a few of them.
         self.pause_ms = 0..draw::pick(&[200, 500, 500]);

@@ -26,7 +26,7 @@ const HOLD_PERCENT: u64 = 35;
 const FIXED_SEEDS: u64 = 30;
 
 /// The waits for steps and acknowledgements leave no time for more faults than this.
-const MAX_STEPS: usize = 120;
+const MAX_STEPS: usize = 200;
 
 /// The name of a full seed in its script.
 const FULL: &str = "full";
@@ -78,9 +78,10 @@ fn draw_plan(seed: u64, workload: Option<Workload>) -> Plan {
             plan.features.set(Feature::Mirror, draw::percent(30));
             plan.features.set(Feature::Backup, draw::percent(30));
         }
-        // A log of megabytes that is recovered in the smallest pieces opens later than the checks wait.
+        // In the smallest pieces, a log of megabytes opens later than the checks wait, and a follower copies it no faster than it grows.
         if plan.record_bytes > 1_000 {
             plan.recovery_piece_bytes = plan.recovery_piece_bytes.max(5_000);
+            plan.replica_fetch_bytes = plan.replica_fetch_bytes.max(1 << 20);
         }
         plan.features.set(Feature::Shapes, draw::percent(50));
         // The slow scenario is about the default settings.
@@ -145,10 +146,13 @@ fn draw_steps(plan: &Plan) -> Vec<Step> {
         && Duration::from_millis(at_ms) < plan.safety
         && steps.len() < MAX_STEPS
     {
-        at_ms += draw::within(plan.fault_ms.clone());
+        let fault = draw::pick(&faults);
+        if !plan.follows_at_once(fault) {
+            at_ms += draw::within(plan.fault_ms.clone());
+        }
         steps.push(Step::Fault {
             at_ms,
-            fault: draw::pick(&faults),
+            fault,
             seed: entropy::u64(),
         });
     }
@@ -257,6 +261,15 @@ impl Script<Step> {
 }
 
 impl Plan {
+    /// Returns true for a fault that is so small that the cluster needs no time to recover from the one before.
+    pub(crate) fn follows_at_once(&self, fault: Fault) -> bool {
+        self.is_dense
+            && matches!(
+                fault,
+                Fault::HeldMessage | Fault::DroppedMessage | Fault::HeldSync
+            )
+    }
+
     fn has_disk_errors(&self) -> bool {
         self.disk.sync_fail_per_million
             + self.disk.read_fail_per_million

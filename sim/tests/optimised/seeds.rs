@@ -189,5 +189,5 @@ fn a_transaction_that_stalls_during_the_faults_fails_the_seed() {
 fn backups_are_restored_whole_after_an_expiry() {
     assert_eq!(pass("--workload backup --seeds 6")["seeds"], 6);
     check_caught("backup", "ExpiryKeepsOnlyLatest", "backup-intact");
-    check_caught("backup", "BackupSkipsTransactionWait", "backup-cut");
+    check_caught("backup", "BackupSplitsTransactions", "backup-whole");
 }
