@@ -46,7 +46,7 @@ exclusions! {
     LongFlushTimeout: "Clients wait for a hung disk for as long as `log.flush.timeout.ms` and `replica.lag.time.max.ms` allow.",
     MajorityOfUnknownVoters: "A node stays away only if the others are a majority of every set of voters that may be in force.",
     DeadNodeIsNeeded: "A node stays dead only if the others meet `min.insync.replicas`, and are enough for the topics still to be created.",
-    ExpiryWithWrongClocks: "Seeds in which state expires after seconds have at most one wrong clock, and none on a single node.",
+    ExpiryWithWrongClocks: "Seeds in which state expires after seconds have at most one wrong clock, and none on a single node. With one, state may expire early by the delay of a heartbeat.",
     DelayWithWrongClocks: "A delayed record may come early by the error of the leader's clock, and waits until that clock reaches its time.",
     TieringAfterCompaction: "A topic that has been compacted is not tiered later, because its replicas may disagree on dropped tombstones.",
     GrowthUnderStreamsState: "A Streams group has no changelog if its topic grows, because Kafka requires equal partition counts.",

@@ -26,6 +26,9 @@ const NAME: Str = Str::from_static("expiring");
 /// How often brokers look for expired state.
 const CHECK_MS: u32 = 1_000;
 
+/// A broker whose clock is behind takes the time from heartbeats, so its timestamps are too early by their delay.
+const CLOCK_REPORT_DELAY: Duration = Duration::from_secs(3);
+
 /// Makes a broker expire state after `time`.
 pub(crate) fn configure(config: &mut Config, time: Duration) {
     let ms = time.as_millis() as u32;
@@ -135,7 +138,8 @@ impl Expiring {
             // A deposed leader may not know of the renewal.
             if exists == Some(false) && self.client.world.is_latest_leader(&self.address, partition)
             {
-                if clock::mono() < until {
+                let has_wrong_clock = self.client.world.max_skew_ms() > 0;
+                if clock::mono() + CLOCK_REPORT_DELAY * u32::from(has_wrong_clock) < until {
                     let what =
                         format!("{:?} expired {:?} early", self.state, until - clock::mono());
                     self.client.world.violate("expires-early", what);
