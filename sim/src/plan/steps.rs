@@ -185,6 +185,10 @@ fn draw_recovery(plan: &Plan, forces_disaster: bool) -> Vec<Recovery> {
         (R::StayDead, 70),
         (R::RestartAll, 30),
     ]));
+    // Two of the mistakes replace a disk, which these seeds can nearly always spare.
+    if plan.is_dense && plan.faults.contains(&Fault::Damage) && !phases.contains(&R::Mistake) {
+        phases.extend(draw::percent(40).then_some(R::Mistake));
+    }
     phases.extend(forces_disaster.then_some(R::Disaster));
     phases.retain(|phase| match phase {
         R::Hold | R::Mistake | R::Disaster if plan.slow.is_some() => false,
