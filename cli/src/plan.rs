@@ -159,7 +159,7 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
         (
             "with small batches",
             format!(
-                "{}; the journal repeats batches of up to 128 KiB",
+                "{}; the journal repeats batches below 64 KiB",
                 speed(load.written.saturating_mul(2))
             ),
         ),

@@ -12,6 +12,7 @@ use crate::log::{
 };
 use crate::mutant;
 use crate::read_plan::IndexPiece;
+use crate::records::CommitNumber;
 use crate::wire::generated::log_checkpoint::{
     CheckpointAborted, CheckpointEpoch, CheckpointIndexEntry, CheckpointIndexed, CheckpointMarked,
     CheckpointOpen, CheckpointProducer, CheckpointSegment, CheckpointSequenced, LogCheckpoint,
@@ -166,6 +167,7 @@ impl Checkpoint {
                         .map(|marked| CheckpointMarked {
                             offset: marked.offset,
                             coordinator_epoch: marked.coordinator_epoch,
+                            commit_number: CommitNumber::encode(marked.number),
                             ..CheckpointMarked::default()
                         }),
                     ..CheckpointProducer::default()
@@ -221,6 +223,7 @@ impl Checkpoint {
             let marked = entry.marked.as_ref().map(|marked| Marked {
                 offset: marked.offset,
                 coordinator_epoch: marked.coordinator_epoch,
+                number: CommitNumber::decode(marked.commit_number),
             });
             producers.restore(entry.producer_id, entry.epoch, batches, marked);
         }
@@ -387,6 +390,21 @@ fn segment_in(row: &CheckpointSegment, is_sealed: bool) -> Segment {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_number_of_a_commit_marker_is_stored() {
+        for number in [None, Some(CommitNumber::at(0)), Some(CommitNumber::at(7))] {
+            let mut checkpoint = Checkpoint::nothing(9);
+            let marked = Marked {
+                offset: 8,
+                coordinator_epoch: 1,
+                number,
+            };
+            checkpoint.producers.restore(3, 0, Vec::new(), Some(marked));
+            let read = Checkpoint::decode(checkpoint.to_bytes()).expect("it is intact");
+            assert_eq!(read.producers.marked(3), Some(marked));
+        }
+    }
 
     #[test]
     fn a_truncated_log_does_not_start_beyond_its_end() {

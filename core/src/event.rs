@@ -105,7 +105,7 @@ pub enum Lost {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum LogEvent {
     /// The log is open, recovered, and all of it is on stable storage.
-    Opened(Recovered),
+    Opened(alloc::boxed::Box<Recovered>),
     /// All appends below `upto` reached the operating system and can be read.
     Written {
         /// Exclusive.
@@ -131,7 +131,7 @@ pub enum LogEvent {
         /// The segments that are to go, oldest first.
         gone: Vec<SegmentId>,
         /// What takes their place, on stable storage.
-        segment: Segment,
+        segment: alloc::boxed::Box<Segment>,
         /// Aborted transactions that end there and stood in indexes ([`crate::log::Compaction::indexed`]), in the order of their markers.
         aborted: Vec<Aborted>,
     },

@@ -733,6 +733,12 @@ mutants! {
     BackupSplitsTransactions = 2118,
     /// A backup's cut stores the groups' new offsets, although a transaction that may have their output stays open.
     BackupTrustsUnconfirmedGroups = 2119,
+    /// A commit is acknowledged while an earlier one of its log is in flight.
+    CommitOvertakesEarlier = 2120,
+    /// Two fsyncs of a segment share a descriptor, so only one of them reports a write-back error.
+    SegmentFsyncsShareDescriptor = 2121,
+    /// A commit marker that a new coordinator sends again ends the producer's next transaction.
+    RepeatedCommitEndsNext = 2122,
 }
 
 /// True if this build contains the mutants.

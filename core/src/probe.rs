@@ -98,6 +98,10 @@ probes! {
     JournalReplayFailed,
     /// A write of a log's tail fails.
     TailWriteFailed,
+    /// A segment is fsynced while an earlier commit of its log is in flight.
+    SegmentFsyncsOverlap,
+    /// A transaction begins before the log shows that the previous one is complete.
+    TransactionsOverlap,
 }
 
 cfg_select! {

@@ -1,14 +1,16 @@
 //! Time enters as an argument and is only ever armed: nothing but [`Timers`] compares two times, so a
 //! model may fire any armed timer and misses no interleaving.
 
+mod fsync_timeouts;
+
 use alloc::collections::{BTreeMap, BTreeSet};
-use core::borrow::Borrow;
-use core::cmp::Ordering;
 use core::hash::{Hash, Hasher};
+use core::ops::Bound::{Excluded, Unbounded};
 use core::time::Duration;
 
 use crate::ids::{BrokerId, LogId, ReqId};
 use crate::wire::Str;
+use fsync_timeouts::{FsyncTimeouts, Key};
 
 /// A monotonic instant, in microseconds since a start of the driver's choice. It has no order outside
 /// this file.
@@ -219,87 +221,34 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// What has ended during a pause is told within this time.
 const MOMENT: Duration = Duration::from_millis(200);
 
-/// A timer's id in the maps of [`Timers`], with the same order.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Key(TimerId);
-
-impl Ord for Key {
-    /// Every write arms an fsync timeout, so most comparisons are between two of those. The derived comparison is too large to be inlined.
-    #[inline]
-    fn cmp(&self, other: &Self) -> Ordering {
-        match (&self.0, &other.0) {
-            (TimerId::Flush(own), TimerId::Flush(other)) => own.cmp(other),
-            (own, other) => own.cmp(other),
-        }
-    }
-}
-
-impl PartialOrd for Key {
-    #[inline]
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Borrow<TimerId> for Key {
-    fn borrow(&self) -> &TimerId {
-        &self.0
-    }
-}
-
 /// Armed timers. Equality and hash see which timers are armed, not when they are due.
 #[derive(Clone, Debug, Default)]
 pub struct Timers {
-    /// A timer without a time is in `postponed`.
-    due: BTreeMap<Key, Option<u64>>,
-    order: BTreeSet<(u64, Key)>,
-    /// The fsync timeouts that were armed since the last postponement.
-    fsync_order: BTreeSet<(u64, Key)>,
-    /// The other fsync timeouts. They share one time, so that moving them again costs nothing.
-    postponed: BTreeSet<TimerId>,
-    postponed_to: u64,
+    /// All but the fsync timeouts.
+    due: BTreeMap<TimerId, u64>,
+    order: BTreeSet<(u64, TimerId)>,
+    fsyncs: FsyncTimeouts,
     /// When a pause of the whole process was last noticed.
     woke: u64,
-    /// The number of armed [`TimerId::Flush`].
-    flushes: usize,
 }
 
 impl Timers {
     /// Arms `id` for `at`, moving it if it was armed.
     pub fn arm(&mut self, id: TimerId, at: Time) {
-        match self.due.insert(Key(id.clone()), Some(at.0)) {
-            Some(old) if old == Some(at.0) => return,
-            Some(old) => self.dequeue(&id, old),
-            None => self.flushes += usize::from(matches!(id, TimerId::Flush(_))),
+        if let Some(key) = Key::of(&id) {
+            return self.fsyncs.arm(key, at.0);
         }
-        self.order_of(&id).insert((at.0, Key(id)));
+        match self.due.insert(id.clone(), at.0) {
+            Some(old) if old == at.0 => return,
+            Some(old) => _ = self.order.remove(&(old, id.clone())),
+            None => {}
+        }
+        self.order.insert((at.0, id));
     }
 
-    fn order_of(&mut self, id: &TimerId) -> &mut BTreeSet<(u64, Key)> {
-        match is_fsync_timeout(id) {
-            true => &mut self.fsync_order,
-            false => &mut self.order,
-        }
-    }
-
-    fn dequeue(&mut self, id: &TimerId, at: Option<u64>) {
-        match at {
-            Some(at) => self.order_of(id).remove(&(at, Key(id.clone()))),
-            None => self.postponed.remove(id),
-        };
-    }
-
-    fn first(&self) -> Option<(u64, &TimerId)> {
-        let mut first = self.postponed.first().map(|id| (self.postponed_to, id));
-        for (at, Key(id)) in self
-            .order
-            .first()
-            .into_iter()
-            .chain(self.fsync_order.first())
-        {
-            first = Some(first.map_or((*at, id), |first| first.min((*at, id))));
-        }
-        first
+    fn first(&self) -> Option<(u64, TimerId)> {
+        let fsync = self.fsyncs.first().map(|(at, key)| (at, key.id()));
+        fsync.into_iter().chain(self.order.first().cloned()).min()
     }
 
     /// Moves `id` to `at` if it is armed for later. Arms nothing.
@@ -311,41 +260,38 @@ impl Timers {
 
     /// Forgets `id`; true if it was armed.
     pub fn disarm(&mut self, id: &TimerId) -> bool {
-        let Some(at) = self.due.remove(id) else {
-            return false;
-        };
-        self.flushes -= usize::from(matches!(id, TimerId::Flush(_)));
-        self.dequeue(id, at);
-        true
+        if let Some(key) = Key::of(id) {
+            return self.fsyncs.disarm(key);
+        }
+        let armed = self.due.remove_entry(id);
+        armed.is_some_and(|(id, at)| self.order.remove(&(at, id)))
     }
 
     /// True if `id` is armed.
     pub fn is_armed(&self, id: &TimerId) -> bool {
-        self.due.contains_key(id)
+        self.due(id).is_some()
     }
 
     /// True if a sync of a log is waited for.
     pub(crate) fn is_any_flush_armed(&self) -> bool {
-        self.flushes > 0
+        matches!(self.fsyncs.armed().next(), Some(Key::Log(_)))
     }
 
     /// Moves every armed fsync timeout to `at`.
     pub(crate) fn postpone_fsync_timeouts(&mut self, at: Time) {
-        self.postponed_to = at.0;
-        for (_, Key(id)) in core::mem::take(&mut self.fsync_order) {
-            self.due.insert(Key(id.clone()), None);
-            self.postponed.insert(id);
-        }
+        self.fsyncs.postpone(at.0);
     }
 
     /// The earliest armed instant.
     pub fn deadline(&self) -> Option<Time> {
-        self.first().map(|(at, _)| Time(at))
+        let fsync = self.fsyncs.first().map(|(at, _)| at);
+        let other = self.order.first().map(|(at, _)| *at);
+        fsync.into_iter().chain(other).min().map(Time)
     }
 
     /// True, once for each time, if the whole process has stood still until `now`, for so long at `least`.
     pub(crate) fn take_pause(&mut self, now: Time, least: Duration) -> bool {
-        let since = self.first().map_or(now.0, |(at, _)| self.woke.max(at));
+        let since = self.deadline().map_or(now.0, |at| self.woke.max(at.0));
         let has_paused = now.0.saturating_sub(since) >= least.as_micros() as u64;
         if has_paused {
             self.woke = now.0;
@@ -361,10 +307,10 @@ impl Timers {
     /// Takes the earliest timer that is due at `now`. How long the disk takes can only be told by who was awake meanwhile: after a pause of
     /// the whole process it is given a moment to say what has ended.
     pub fn pop_due(&mut self, now: Time) -> Option<TimerId> {
-        while let Some((at, id)) = self.first().filter(|(at, _)| *at <= now.0) {
-            let id = id.clone();
+        while self.deadline()?.0 <= now.0 {
+            let (at, id) = self.first()?;
             self.disarm(&id);
-            if !is_fsync_timeout(&id) || now.0 - at < PAUSE.as_micros() as u64 {
+            if Key::of(&id).is_none() || now.0 - at < PAUSE.as_micros() as u64 {
                 return Some(id);
             }
             self.arm(id, now.after(MOMENT));
@@ -374,24 +320,26 @@ impl Timers {
 
     /// All armed timers, in the order of their names.
     pub fn armed(&self) -> impl Iterator<Item = TimerId> + '_ {
-        self.due.keys().map(|key| key.0.clone())
+        let others = |range| self.due.range(range).map(|(id, _)| id.clone());
+        let fsyncs = self.fsyncs.armed().map(Key::id);
+        let split = || Excluded(TimerId::Syncs);
+        let earlier = others((Unbounded, split()));
+        earlier.chain(fsyncs).chain(others((split(), Unbounded)))
     }
 
     /// When `id` is due, if it is armed.
     pub fn due(&self, id: &TimerId) -> Option<Time> {
-        self.due
-            .get(id)
-            .map(|at| Time(at.unwrap_or(self.postponed_to)))
+        let due = match Key::of(id) {
+            Some(key) => self.fsyncs.due(key),
+            None => self.due.get(id).copied(),
+        };
+        due.map(Time)
     }
-}
-
-fn is_fsync_timeout(id: &TimerId) -> bool {
-    matches!(id, TimerId::Flush(_) | TimerId::Syncs)
 }
 
 impl PartialEq for Timers {
     fn eq(&self, other: &Self) -> bool {
-        self.due.keys().eq(other.due.keys())
+        self.due.keys().eq(other.due.keys()) && self.fsyncs.armed().eq(other.fsyncs.armed())
     }
 }
 
@@ -399,9 +347,8 @@ impl Eq for Timers {}
 
 impl Hash for Timers {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        for Key(id) in self.due.keys() {
-            id.hash(state);
-        }
+        self.due.keys().for_each(|id| id.hash(state));
+        self.fsyncs.armed().for_each(|key| key.id().hash(state));
     }
 }
 

@@ -136,7 +136,7 @@ impl LogDisk {
                 generation,
                 gone,
                 aborted: ending_within(&indexed, segment.base, segment.end).to_vec(),
-                segment,
+                segment: Box::new(segment),
             });
         }
         events.push(LogEvent::Compacted { generation, upto });

@@ -531,7 +531,7 @@ impl Rig {
                         && disk.cut(Cut::Anew(recovered.start), generation).is_ok()
                     {
                         disk.trim(checkpoint, &[]);
-                        self.tell(Event::Log(log, LogEvent::Opened(recovered)));
+                        self.tell(Event::Log(log, LogEvent::Opened(Box::new(recovered))));
                     }
                 }
                 Effect::Reply(id, reply) => {
@@ -567,7 +567,9 @@ impl Rig {
 
     fn cut(&mut self, log: LogId, generation: Gen, to: Cut) {
         match self.disk_mut(log).map(|disk| disk.cut(to, generation)) {
-            Some(Ok(recovered)) => self.tell(Event::Log(log, LogEvent::Opened(recovered))),
+            Some(Ok(recovered)) => {
+                self.tell(Event::Log(log, LogEvent::Opened(Box::new(recovered))))
+            }
             Some(Err(fault)) => self.refuse(log, fault),
             None => {}
         }
@@ -576,7 +578,7 @@ impl Rig {
     fn open(&mut self, log: LogId, folder: String) {
         self.folders.insert(log, folder.clone());
         match self.disks.entry(folder).or_default().recover() {
-            Ok(recovered) => self.tell(Event::Log(log, LogEvent::Opened(recovered))),
+            Ok(recovered) => self.tell(Event::Log(log, LogEvent::Opened(Box::new(recovered)))),
             Err(fault) => self.refuse(log, fault),
         }
     }

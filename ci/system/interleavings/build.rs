@@ -3,14 +3,13 @@
 use std::path::PathBuf;
 use std::{env, fs, io};
 
-const MODULES: [&str; 8] = [
+const MODULES: [&str; 7] = [
     "log_files",
     "open_segment",
     "parallel",
     "reservation",
     "sync_state",
     "tail",
-    "verified",
     "write_behind",
 ];
 

@@ -311,9 +311,9 @@ impl Broker {
                     let chunk = turn.reader.complete(read, Default::default());
                     self.on_chunk(turn, chunk);
                 }
-                Next::Request(id, request) => self.request(turn, id, request),
+                Next::Request(id, request) => self.request(turn, id, *request),
                 Next::Answered(id, response) => {
-                    self.on_answer(turn, turn.me(), id, Answer::Body(response));
+                    self.on_answer(turn, turn.me(), id, Answer::Body(*response));
                 }
                 Next::Replica(log, change) => self.on_change(turn, log, change),
                 Next::Fences(within) => {

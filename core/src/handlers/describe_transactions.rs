@@ -117,7 +117,7 @@ pub(crate) fn describe_transactions(
 
 fn described(id: &Str, one: &Transaction) -> TransactionState {
     let mut topics: Vec<TopicData> = Vec::new();
-    for (topic, number) in &one.places {
+    for (topic, number) in one.open_partitions() {
         match topics.last_mut() {
             Some(last) if last.topic == *topic => last.partitions.push(*number),
             _ => topics.push(TopicData {

@@ -63,6 +63,7 @@ pub(crate) fn produce(
     for (topic_at, topic) in request.topics.into_iter().enumerate() {
         let resolved = turn.image.resolve(version >= 13, &topic.name, topic.id);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
+        slots.reserve(topic.partitions.len());
         for (partition_at, partition) in topic.partitions.into_iter().enumerate() {
             let index = partition.index;
             let is_too_large_inside = partition.batch == Err(ErrorCode::MessageTooLarge);

@@ -9,7 +9,7 @@ use crate::coordinator::{
 use crate::error::ErrorCode;
 use crate::handlers::ProducerIds;
 use crate::handlers::internal_topics::create_internal;
-use crate::ids::{ConnId, LogId};
+use crate::ids::{ConnId, LogId, ReqId};
 use crate::image::Image;
 use crate::mutant;
 use crate::names::{OFFSETS_TOPIC, partition_of};
@@ -90,8 +90,16 @@ pub(crate) fn add_partitions_to_txn(
             epoch: request.v3_and_below_producer_epoch,
         };
         let topics = &request.v3_and_below_topics;
-        let add =
-            |place: &[TopicPartition]| add(turn, replicas, transactions, who, place, &mut logs);
+        let add = |place: &[TopicPartition]| {
+            add(
+                turn,
+                replicas,
+                transactions,
+                (asked.id, who),
+                place,
+                &mut logs,
+            )
+        };
         response.results_by_topic_v3_and_below = rows(topics, asked.version, add);
     }
     for one in &request.transactions {
@@ -104,7 +112,14 @@ pub(crate) fn add_partitions_to_txn(
             if one.verify_only {
                 verify(turn, replicas, transactions, who, places, &mut logs)
             } else {
-                add(turn, replicas, transactions, who, places, &mut logs)
+                add(
+                    turn,
+                    replicas,
+                    transactions,
+                    (asked.id, who),
+                    places,
+                    &mut logs,
+                )
             }
         });
         response
@@ -189,7 +204,7 @@ fn add(
     turn: &mut Turn<'_>,
     replicas: &mut ReplicaTable,
     transactions: &mut Coordinators<Transactions>,
-    who: Speaker<'_>,
+    (request, who): (ReqId, Speaker<'_>),
     places: &[TopicPartition],
     logs: &mut BTreeSet<LogId>,
 ) -> Vec<ErrorCode> {
@@ -206,8 +221,15 @@ fn add(
     }
     let mut added = Ok(());
     let decided = transactions.decide(turn, replicas, who.id, |state, fx| {
+        if state.take_added(who, request) {
+            return;
+        }
         logs.insert(fx.log);
         added = state.add(who, places.iter().cloned().collect(), fx);
+        // An older release would not know of the next transaction, and could not recognize a repeated marker.
+        if added == Err(ErrorCode::ConcurrentTransactions) && image.has_safe_defaults() {
+            state.add_to_next(who, request, places, fx);
+        }
     });
     let code = decided.and(added).err().unwrap_or(ErrorCode::None);
     places.iter().map(|_| code).collect()
@@ -224,7 +246,6 @@ fn verify(
 ) -> Vec<ErrorCode> {
     let (mut codes, image) = (Vec::new(), turn.image);
     let decided = transactions.decide(turn, replicas, who.id, |state, fx| {
-        logs.insert(fx.log);
         codes.extend(
             places
                 .iter()
@@ -237,6 +258,10 @@ fn verify(
                     code => code,
                 }),
         );
+        let is_verified = codes.iter().all(|code| *code == ErrorCode::None);
+        if !(is_verified && state.has_committed_partitions(who.id)) {
+            logs.insert(fx.log);
+        }
     });
     if let Err(code) = decided {
         codes.extend(places.iter().map(|_| code));
@@ -285,7 +310,14 @@ pub(crate) fn add_offsets_to_txn(
     };
     let places = [(OFFSETS_TOPIC, number)];
     let mut logs = BTreeSet::new();
-    let codes = add(turn, replicas, transactions, who, &places, &mut logs);
+    let codes = add(
+        turn,
+        replicas,
+        transactions,
+        (asked.id, who),
+        &places,
+        &mut logs,
+    );
     let code = codes.first().copied().unwrap_or(ErrorCode::None);
     let waits = code == ErrorCode::ConcurrentTransactions;
     let waits = waits.then(|| (who.id.detach(), again()));

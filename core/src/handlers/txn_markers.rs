@@ -76,15 +76,21 @@ pub(crate) fn write_txn_markers(
         let mut write = |topic: &WritableTxnMarkerTopic, row: usize| {
             admitted?;
             let log = target(turn.image, replicas, topic, row)?;
-            let upto = replicas
-                .appender(log)
-                .append_marker(turn, producer, end, number)?;
-            groups.on_marker(log, marker.producer_id, end, upto);
+            let upto = replicas.appender(log).append_marker(
+                turn,
+                producer,
+                end,
+                (number, marker.next_may_be_open),
+            )?;
             logs.insert(log);
             let (partition, mut result) = (
                 replicas.partition(log),
                 WritableTxnMarkerPartitionResult::default(),
             );
+            let Some(upto) = upto else {
+                return Ok(result);
+            };
+            groups.on_marker(log, marker.producer_id, end, upto);
             if let Some((leader, _)) = partition
                 .leading()
                 // A mirror appends no marker.

@@ -10,7 +10,7 @@ use super::Transactions;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, Offset};
 use crate::mutant;
-use crate::records::{Header, Marker};
+use crate::records::{CommitNumber, Header, Marker};
 use crate::time::Wall;
 
 /// Batches remembered for each producer: as many as a client may have in flight, and the one before them. A crash may
@@ -60,6 +60,8 @@ pub struct Marked {
     pub offset: Offset,
     /// Epoch of the coordinator that had it written.
     pub coordinator_epoch: Epoch,
+    /// Set for the commit of a producer that keeps its epoch.
+    pub number: Option<CommitNumber>,
 }
 
 /// What the log knows of its producers.
@@ -159,6 +161,7 @@ impl Producers {
             entry.marked = Some(Marked {
                 offset: header.base_offset,
                 coordinator_epoch: marker.coordinator_epoch,
+                number: CommitNumber::decode(header.base_sequence),
             });
             return;
         }

@@ -322,7 +322,7 @@ impl Segment {
 
     /// Position of the last batch that is known to begin at or before `offset`.
     fn floor(&self, offset: Offset) -> u64 {
-        let at = self.recent.partition_point(|&(base, _)| base <= offset);
+        let at = search_from_end(&self.recent, |&(base, _)| base <= offset);
         if let Some(&(_, position)) = self.recent[..at].last() {
             return position;
         }
@@ -344,9 +344,7 @@ impl Segment {
 
     /// The last index entry at or before `position`.
     fn floor_position(&self, position: u64) -> Option<&IndexEntry> {
-        let at = self
-            .index
-            .partition_point(|entry| entry.position <= position);
+        let at = search_from_end(&self.index, |entry| entry.position <= position);
         self.index[..at].last()
     }
 
@@ -361,5 +359,14 @@ impl Segment {
             .index
             .partition_point(|entry| entry.max_timestamp_before < timestamp);
         self.index[..at].last()
+    }
+}
+
+/// As `partition_point`, but looks at the last few items first. Followers and most consumers read there, and the rest is not in the CPU's cache.
+fn search_from_end<T>(items: &[T], is_before: impl Fn(&T) -> bool) -> usize {
+    let (earlier, last) = items.split_at(items.len().saturating_sub(8));
+    match last.partition_point(&is_before) {
+        0 => earlier.partition_point(is_before),
+        count => earlier.len() + count,
     }
 }

@@ -74,7 +74,7 @@ impl Marker {
 }
 
 /// Orders the commits of a producer that keeps its epoch. All markers of one transaction have the same number, so a backup can match them
-/// across partitions. It is the offset of the transaction's PrepareCommit record, modulo 2³¹.
+/// across partitions, and a leader can recognize a repeated one. It is the offset of the transaction's PrepareCommit record, modulo 2³¹.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct CommitNumber(i32);
 

@@ -28,6 +28,7 @@ pub(crate) use waiting::progress::{
 };
 pub(crate) use waiting::{Mark, MarkKind, Park, Parked, Slot, Slots, Then, Until, Watch, Watched};
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use core::time::Duration;
@@ -94,9 +95,9 @@ pub(crate) enum Stage {
 #[derive(Clone, Debug)]
 pub(crate) enum Next {
     /// A request is to be handled: what it waited for is there, or this broker asks its own controller.
-    Request(ReqId, Request),
+    Request(ReqId, Box<Request>),
     /// This broker's own controller has answered a call.
-    Answered(CallId, Response),
+    Answered(CallId, Box<Response>),
     /// A read has got a slot, but the log no longer has its offset.
     NothingToRead(ReadId),
     /// Something about a replica has changed.
@@ -224,7 +225,7 @@ impl Turn<'_> {
         self.complete_response(id, &mut response);
         if id.conn == ConnId::OWN {
             self.next
-                .push_back(Next::Answered(CallId(id.seq), response));
+                .push_back(Next::Answered(CallId(id.seq), response.into()));
         } else {
             self.push(Effect::Reply(id, Reply::Body(response)));
         }
@@ -251,7 +252,7 @@ impl Turn<'_> {
 
     /// Has a request handled, as if it came now.
     pub(crate) fn request(&mut self, id: ReqId, request: Request) {
-        self.next.push_back(Next::Request(id, request));
+        self.next.push_back(Next::Request(id, request.into()));
     }
 
     /// Tells of a change of a replica.

@@ -78,7 +78,7 @@ pub(crate) struct Alone {
     /// Proposals that the metadata log refuses from now on.
     pub(crate) refuse: usize,
     /// Writes and syncs that it keeps back.
-    undone: Vec<(LogId, LogEvent)>,
+    pub(crate) undone: Vec<(LogId, LogEvent)>,
     /// What was appended: the topic, and the length of the batch.
     pub(crate) appended: Vec<(Str, u32)>,
     /// What its disk holds, by log.

@@ -85,7 +85,7 @@ fn rewrite(alone: &mut Alone, log: LogId, plan: &Compaction, gone: &[SegmentId],
     let rewritten = LogEvent::Rewritten {
         generation: plan.generation,
         gone: gone.to_vec(),
-        segment,
+        segment: Box::new(segment),
         aborted: Vec::new(),
     };
     alone.take(Event::Log(log, rewritten));
@@ -180,7 +180,7 @@ fn a_full_disk_is_no_reason_to_keep_what_is_superseded() {
         epochs: written.epochs,
         ..Recovered::empty()
     };
-    alone.take(Event::Log(id, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(id, LogEvent::Opened(Box::new(recovered))));
     alone.fire(TimerId::Compaction);
     assert_eq!(alone.compactions.len(), 1);
 }
@@ -221,7 +221,7 @@ fn what_was_rewritten_of_the_log_before_is_not_of_this_one() {
         epochs: written.epochs,
         ..Recovered::empty()
     };
-    alone.take(Event::Log(id, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(id, LogEvent::Opened(Box::new(recovered))));
     let before = log(&alone).segments.clone();
     let first = plan.sources[0].id;
     let left = hole(first.base, first.base, 0);

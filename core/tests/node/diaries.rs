@@ -192,7 +192,7 @@ fn a_follower_and_what_becomes_of_it() {
         let left = [placed(2), placed(3)].map(|batch| batch.bytes().clone());
         let recovered = recovered_from(2, &left.concat().into());
         let id = log(alone);
-        alone.take(Event::Log(id, LogEvent::Opened(recovered)));
+        alone.take(Event::Log(id, LogEvent::Opened(Box::new(recovered))));
     });
     diary.page("its disk is full", |alone| {
         alone.lack = Some(Lack::Room);

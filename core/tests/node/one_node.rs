@@ -280,7 +280,7 @@ fn a_start_after_an_orderly_stop_reads_no_records() {
     alone.send(7, create("crashed", 1, 1));
     let log = alone.node.partitions().find(|one| one.log().is_none());
     let log = log.expect("it is being opened").id;
-    alone.take(Event::Log(log, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(log, LogEvent::Opened(Box::new(recovered))));
     assert!(alone.checkpoint.is_none());
     alone.take(Event::Stop);
     let next = Recovery::new(vec![file], alone.checkpoint);

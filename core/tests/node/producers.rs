@@ -178,7 +178,7 @@ fn a_recovered_producer_is_forgotten_at_the_first_check_after_its_expiration() {
         partition.expect("it is hosted")
     };
     let id = of_topic(&alone).id;
-    alone.take(Event::Log(id, LogEvent::Opened(read_back().1)));
+    alone.take(Event::Log(id, LogEvent::Opened(Box::new(read_back().1))));
     let known = |alone: &Alone| {
         let partition = of_topic(alone);
         let log = partition.log().expect("it is open");

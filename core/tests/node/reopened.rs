@@ -99,7 +99,7 @@ fn who_may_have_been_deposed_answers_nobody_though_its_log_is_opened_again() {
         if is_cut {
             let stored = &alone.stored[&log][0];
             let bytes = stored.batch.placed(stored.base_offset, stored.leader_epoch);
-            let opened = LogEvent::Opened(recovered(&bytes));
+            let opened = LogEvent::Opened(Box::new(recovered(&bytes)));
             alone.take(Event::Log(log, opened));
             alone.take(Event::Log(log, LogEvent::Writable));
         }

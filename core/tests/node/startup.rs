@@ -27,7 +27,7 @@ fn log_of(alone: &Alone, topic: &str) -> LogId {
 fn open(alone: &mut Alone, topic: &str, recovered: Recovered) {
     alone.take(Event::Log(
         log_of(alone, topic),
-        LogEvent::Opened(recovered),
+        LogEvent::Opened(Box::new(recovered)),
     ));
 }
 

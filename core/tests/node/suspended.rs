@@ -126,7 +126,7 @@ fn nobody_waits_for_a_log_that_cannot_be_opened_for_now() {
     assert!(alone.node.is_serving());
     send(&mut alone, "u", 0, 0);
     assert_eq!(answer(&mut alone), Some((STORAGE, -1)));
-    let opened = LogEvent::Opened(Recovered::beginning_at(0));
+    let opened = LogEvent::Opened(Box::new(Recovered::beginning_at(0)));
     alone.take(Event::Log(id, opened));
     alone.take(Event::Log(id, LogEvent::Writable));
     send(&mut alone, "u", 0, 0);
@@ -329,7 +329,10 @@ fn a_follower_leaves_the_isr_if_its_truncation_hangs() {
         }
         alone.fire(TimerId::Heartbeat);
         assert_eq!(image(&alone, 0).isr, [OTHER]);
-        alone.take(Event::Log(id, LogEvent::Opened(Recovered::beginning_at(1))));
+        alone.take(Event::Log(
+            id,
+            LogEvent::Opened(Box::new(Recovered::beginning_at(1))),
+        ));
         assert!(!alone.node.partition(id).unwrap().is_suspended());
     }
 }
@@ -406,7 +409,7 @@ fn a_follower_without_room_hears_where_its_leader_begins() {
         alone.cuts.pop().is_some(),
         "it goes back to what was written"
     );
-    alone.take(Event::Log(id, LogEvent::Opened(written)));
+    alone.take(Event::Log(id, LogEvent::Opened(Box::new(written))));
     assert_eq!(alone.trimmed, []);
     // What it asked while it had room is not answered.
     if let Some((peer, call)) = alone.called.remove(&FetchRequest::API_KEY) {

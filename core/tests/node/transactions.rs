@@ -43,6 +43,7 @@ mod kept;
 mod life;
 mod markers;
 mod offsets;
+mod overlap;
 mod reading;
 mod writing;
 

@@ -9,7 +9,9 @@ use highwater_core::balance::DiskSpace;
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::{Effect, ErrorCode, Event as CoreEvent, Fault, Notice, SegmentOp};
+use highwater_core::{
+    Append, Effect, ErrorCode, Event as CoreEvent, Fault, LogId, Notice, Offset, SegmentOp,
+};
 
 use super::{Shard, now};
 use crate::config::properties;
@@ -37,7 +39,12 @@ impl Shard {
                 if let Some(checks) = &mut self.checks {
                     checks.on_effect(&output);
                 }
-                self.route(output).await?;
+                // Every batch has these two, and the future of `route` is costly to set up.
+                match output {
+                    Effect::Append(append) => self.append(append),
+                    Effect::Segment(log, SegmentOp::Mark(committed)) => self.mark(log, committed),
+                    output => self.route(output).await?,
+                }
             }
             if self.outbox.is_empty() && outputs.capacity() <= KEPT_OUTBOX_CAPACITY {
                 self.outbox = outputs;
@@ -60,6 +67,21 @@ impl Shard {
                 return Ok(());
             }
         }
+    }
+
+    fn append(&mut self, append: Append) {
+        let partition = self.node.partition(append.log);
+        if partition.is_some_and(|partition| partition.leading().is_some()) {
+            self.counts
+                .on_appended(append.log, append.batch.len().into());
+        }
+        self.own.bookmark.has_writes = true;
+        self.storage.append(append);
+    }
+
+    fn mark(&self, log: LogId, committed: Offset) {
+        let epoch = (self.node.partition(log)).and_then(|it| it.log()?.epochs.at(committed - 1));
+        self.storage.mark(log, committed, epoch);
     }
 
     async fn route(&mut self, output: Effect) -> Result<(), String> {
@@ -90,18 +112,7 @@ impl Shard {
             Effect::Reply(id, Reply::ShareFetch(reply)) => {
                 self.answer_fetch(id, reply, Answer::ShareFetch)
             }
-            Effect::Append(append) => {
-                if self
-                    .node
-                    .partition(append.log)
-                    .is_some_and(|partition| partition.leading().is_some())
-                {
-                    self.counts
-                        .on_appended(append.log, append.batch.len().into());
-                }
-                self.own.bookmark.has_writes = true;
-                self.storage.append(append);
-            }
+            Effect::Append(append) => self.append(append),
             Effect::Segment(log, SegmentOp::Compact(plan)) => {
                 let epochs = self
                     .node
@@ -115,11 +126,6 @@ impl Shard {
                 let stored = self.node.partition(log).map(Partition::stored_start);
                 let start = log_start(checkpoint.clone()).filter(|start| Some(*start) > stored);
                 self.storage.trim(log, checkpoint, gone, start);
-            }
-            Effect::Segment(log, SegmentOp::Mark(committed)) => {
-                let epoch =
-                    (self.node.partition(log)).and_then(|it| it.log()?.epochs.at(committed - 1));
-                self.storage.mark(log, committed, epoch);
             }
             Effect::Segment(log, op) => {
                 match op {

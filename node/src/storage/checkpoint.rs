@@ -164,8 +164,8 @@ struct Work {
     /// Segments that are gone from logs whose checkpoint failed, by folder: their files go with the next. Whose they are is noted, for
     /// a log that was cut, or that follows in the folder, may have others of these names.
     left: BTreeMap<PathBuf, (Arc<LogFiles>, Vec<SegmentId>)>,
-    /// The latest unwritten commit point of each log directory. Every commit updates it, and strings compare faster than paths.
-    marks: BTreeMap<OsString, (CommitPoint, InUse)>,
+    /// The logs that have an unwritten commit point, by their directories.
+    marks: BTreeMap<OsString, InUse>,
     /// The directory that the present pass over `marks` has reached.
     last_marked: OsString,
     /// When marks may be written again.
@@ -198,7 +198,8 @@ impl Work {
         let directory = directories
             .find(|directory| !self.writing.contains(Path::new(directory)))?
             .clone();
-        let mark = self.marks.remove(&directory)?;
+        let in_use = self.marks.remove(&directory)?;
+        let mark = (in_use.files.replace_commit_point(None)?, in_use);
         self.last_marked.clone_from(&directory);
         if self.marks.keys().next_back() < Some(&directory) {
             self.last_marked.clear();
@@ -344,17 +345,14 @@ impl Checkpoints {
 
     /// Writes the mark once in a while.
     pub(super) fn mark(&self, log: &Arc<LogFiles>, committed: CommitPoint) {
-        let mut work = self.work();
-        match work.marks.get_mut(log.directory.as_os_str()) {
-            Some((waiting, in_use)) if Arc::ptr_eq(&in_use.files, log) => *waiting = committed,
-            _ => {
-                if work.marks.is_empty() {
-                    self.wake.notify_one();
-                }
-                work.marks
-                    .insert(log.directory.clone().into(), (committed, log.hold()));
-            }
+        if log.replace_commit_point(Some(committed)).is_some() {
+            return;
         }
+        let mut work = self.work();
+        if work.marks.is_empty() {
+            self.wake.notify_one();
+        }
+        work.marks.insert(log.directory.clone().into(), log.hold());
     }
 
     /// From now on marks are written at once: the node is about to stop.
@@ -374,7 +372,9 @@ impl Checkpoints {
         let mut work = self.work();
         work.waiting.remove(folder);
         work.left.remove(folder);
-        work.marks.remove(folder.as_os_str());
+        if let Some(in_use) = work.marks.remove(folder.as_os_str()) {
+            in_use.files.replace_commit_point(None);
+        }
     }
 
     /// Waits until none is being written to the folder.
@@ -449,11 +449,10 @@ mod tests {
                 Work::default(),
                 Arc::new(LogFiles::new(highwater_core::LogId(0), PathBuf::new())),
             );
-            work.marks
-                .insert("z-0".into(), (CommitPoint::default(), log.hold()));
+            work.marks.insert("z-0".into(), log.hold());
             for (expected, has_ended) in [("a-0", false), ("z-0", true)] {
-                work.marks
-                    .insert("a-0".into(), (CommitPoint::default(), log.hold()));
+                work.marks.insert("a-0".into(), log.hold());
+                log.replace_commit_point(Some(CommitPoint::default()));
                 assert_eq!(work.take_mark(mono()).unwrap().0, Path::new(expected));
                 assert_eq!(work.marks_due.is_some(), has_ended);
             }

@@ -114,7 +114,7 @@ impl Work {
                 generation: self.plan.generation,
                 gone: group.iter().map(|source| source.id).collect(),
                 aborted: ending_within(&indexed, segment.base, segment.end).to_vec(),
-                segment,
+                segment: Box::new(segment),
             };
             let _ = completions.send(Completion::Log(log, event));
         }

@@ -96,7 +96,7 @@ impl Storage {
                 // The copy has no spare capacity, and reuses the memory that the backlog frees in this thread's malloc arena.
                 recovered.segments = recovered.segments.clone();
                 self.logs.set_open(id, &folder);
-                Some(LogEvent::Opened(recovered))
+                Some(LogEvent::Opened(Box::new(recovered)))
             }
             Err(fault) => {
                 self.logs.set_closed(id);

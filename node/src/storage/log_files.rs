@@ -2,8 +2,8 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use highwater_core::LogId;
@@ -12,6 +12,7 @@ use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
 use super::commit::FlushDone;
 use super::journal::IdFile;
+use super::rollback::CommitPoint;
 use super::sync_state::{DescriptorBudget, Fsync, SyncState};
 use super::tail::Tail;
 use super::write_behind::Scheduled;
@@ -29,6 +30,8 @@ pub(super) struct LogFiles {
     pub(super) directory: PathBuf,
     /// Its file in `highwater.held`, once a commit point has been written.
     pub(super) held: std::sync::OnceLock<PathBuf>,
+    /// Set while the commit point waits to be written. Every commit replaces it, without a look-up of the directory.
+    commit_point: std::sync::Mutex<Option<CommitPoint>>,
     pub(super) id_file: IdFile,
     pub(super) tail: Arc<Tail>,
     pub(super) scheduled: Scheduled,
@@ -55,6 +58,7 @@ impl LogFiles {
             id_file: IdFile::new(&directory),
             directory,
             held: std::sync::OnceLock::new(),
+            commit_point: std::sync::Mutex::default(),
             tail: Arc::default(),
             scheduled: Scheduled::default(),
             unsynced: SyncState::default(),
@@ -63,6 +67,15 @@ impl LogFiles {
             users: Arc::default(),
             naming: Mutex::default(),
         }
+    }
+
+    /// Replaces the commit point that waits to be written, and returns the former one.
+    pub(super) fn replace_commit_point(&self, point: Option<CommitPoint>) -> Option<CommitPoint> {
+        let mut waiting = self
+            .commit_point
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        std::mem::replace(&mut waiting, point)
     }
 
     pub(super) fn set_closed(&self) {

@@ -37,7 +37,6 @@ mod open;
 mod open_segment;
 mod overlay;
 mod parallel;
-mod payload;
 mod quarantined;
 pub(crate) mod ranges;
 mod read;

@@ -5,13 +5,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use highwater_core::SegmentId;
 use highwater_core::mutant;
+use smallvec::SmallVec;
 use tokio::sync::Semaphore;
 
 use super::closed_range::ClosedRange;
 use super::lack;
 use super::parallel::{self, in_parallel};
 use super::reservation::{Counter, Reservation};
-use crate::io::disk::File;
+use crate::io::disk::{File, Open};
 
 /// The most bytes that the node leaves to one fsync of its own accord. Commits queue behind that fsync, so on a slow disk a large one
 /// would look like a hang.
@@ -28,7 +29,7 @@ pub(super) enum Fsync {
 
 /// Segments that were written to, each with its oldest descriptor. A newer one may miss an error from before it was opened.
 #[derive(Debug, Default)]
-pub(super) struct WrittenFiles(Vec<(SegmentId, File)>);
+pub(super) struct WrittenFiles(SmallVec<[(SegmentId, File); 1]>);
 
 impl WrittenFiles {
     pub(super) fn add(&mut self, segment: SegmentId, file: &File) {
@@ -69,6 +70,24 @@ impl DescriptorBudget {
     /// Threads that call this at the same time may each exceed the limit by one.
     fn take(&self) -> Option<Reservation> {
         (self.used.get() < self.max).then(|| self.used.reserve(1))
+    }
+}
+
+/// A descriptor for one fsync that runs beside others of the same segment. Linux reports a write-back error once for each open file, and
+/// only to those that were open before another has seen it.
+#[derive(Debug)]
+pub(super) struct OwnDescriptor {
+    file: File,
+    _permit: Reservation,
+}
+
+impl OwnDescriptor {
+    /// Opens a segment again, if the budget allows. This must precede the writes that the fsync is for.
+    pub(super) async fn open(segment: &File, budget: &DescriptorBudget) -> Option<Self> {
+        let _permit = budget.take()?;
+        let file = File::open(segment.path(), Open::Write).await.ok()?;
+        mutant!(SegmentFsyncsShareDescriptor => file = segment.clone());
+        Some(Self { file, _permit })
     }
 }
 
@@ -169,6 +188,18 @@ impl SyncState {
             progress();
         }
         Ok(())
+    }
+
+    /// Fsyncs one segment without waiting for the log's other fsyncs.
+    ///
+    /// # Errors
+    /// If the fsync fails. Every later [`Self::sync`] then fails too.
+    pub(super) async fn sync_beside(&self, own: &OwnDescriptor, how: Fsync) -> io::Result<()> {
+        let synced = sync_file(own.file.clone(), how).await;
+        if synced.is_err() {
+            *self.has_failed.lock().await = true;
+        }
+        synced
     }
 
     fn files(&self) -> MutexGuard<'_, Unsynced> {

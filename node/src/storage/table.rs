@@ -8,7 +8,7 @@ use bytes::Bytes;
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, LogId};
 
-use super::commit::Uncommitted;
+use super::commit::{InFlight, Uncommitted};
 use super::log_files::LogFiles;
 use super::recent::RecentAppends;
 use super::write::{Offloaded, QueuedAppend};
@@ -80,6 +80,7 @@ pub(super) struct OpenLog {
     /// The core waits for an fsync of appends that are not written yet.
     pub(super) is_hurried: bool,
     pub(super) uncommitted: Uncommitted,
+    pub(super) in_flight: InFlight,
     /// Compactions, scrubs and uploads end once this is dropped.
     pub(super) in_service: Arc<()>,
     /// Once this is dropped, the log's paths may belong to another log.
@@ -99,6 +100,7 @@ impl OpenLog {
             offloaded: None,
             is_hurried: false,
             uncommitted: Uncommitted::default(),
+            in_flight: InFlight::default(),
             in_service: Arc::default(),
             owns_paths: Arc::default(),
             latest_trim: None,

@@ -194,18 +194,6 @@ impl Tail {
         Ok(())
     }
 
-    /// Replaces the tail's bytes by copies, so that they keep no request in memory.
-    pub(super) fn unshare(&self) {
-        for (_, chunk) in self
-            .state()
-            .buffered
-            .iter_mut()
-            .flat_map(|it| &mut it.chunks)
-        {
-            *chunk = Bytes::copy_from_slice(chunk);
-        }
-    }
-
     /// Drops the bytes of a segment that is being deleted.
     pub(super) async fn discard(&self, segment: SegmentId) {
         let _writing = self.writing.lock().await;

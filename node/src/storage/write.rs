@@ -16,13 +16,13 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::commit::Written;
 use super::files::LazyFile;
+use super::journal::LARGE_BATCH_BYTES;
 use super::log_files::LogFiles;
 use super::parallel::in_parallel;
-use super::payload::{Payload, Sharing};
 use super::reservation::Reservation;
-use super::sync_state::{DescriptorBudget, MAX_DEFERRED_BYTES};
+use super::sync_state::{DescriptorBudget, MAX_DEFERRED_BYTES, OwnDescriptor};
 use super::table::{OpenLog, Phase};
-use super::write_behind::{Allocation, WRITE_BYTES, WriteBehind};
+use super::write_behind::{Allocation, WriteBehind};
 use super::{Completion, InUse, Storage, rolling};
 use crate::io::disk::{File, Open};
 use crate::io::{buggify, clock, task};
@@ -41,6 +41,10 @@ const TASK_BYTES: u64 = 256 << 10;
 /// The most small writes to closed segments that end together. Each has a descriptor until its commit ends.
 const MAX_REOPENED_WRITES: usize = 128;
 
+/// Bounds the emptied queues that are kept for other logs, and the appends that each has space for.
+const MAX_SPARE_QUEUES: usize = 128;
+const MAX_SPARE_CAPACITY: usize = 32;
+
 /// The result of an offloaded write.
 pub(super) type Offloaded = oneshot::Receiver<io::Result<Written>>;
 
@@ -51,7 +55,8 @@ pub(super) struct Writer {
     /// The logs that have an offloaded write, with the time at which it began.
     offloaded_at: BTreeMap<LogId, Duration>,
     behind: WriteBehind,
-    sharing: Sharing,
+    /// They save an allocation for each small append. A log keeps none of its own, because a node may have very many.
+    spare_queues: Vec<Vec<QueuedAppend>>,
     /// The permits of the requests that the core has handled since the last append.
     new_permits: Vec<OwnedSemaphorePermit>,
     /// Those that the appends up to the next [`Storage::write`] keep.
@@ -66,11 +71,18 @@ impl Writer {
             queued: Vec::new(),
             offloaded_at: BTreeMap::new(),
             behind: WriteBehind::new(threads.clone(), completions.clone()),
-            sharing: Sharing::default(),
+            spare_queues: Vec::new(),
             new_permits: Vec::new(),
             permits: None,
             descriptors: DescriptorBudget::new(open_files),
             threads,
+        }
+    }
+
+    fn recycle(&mut self, Run(mut queue): Run) {
+        if self.spare_queues.len() < MAX_SPARE_QUEUES && queue.capacity() <= MAX_SPARE_CAPACITY {
+            queue.clear();
+            self.spare_queues.push(queue);
         }
     }
 }
@@ -110,15 +122,9 @@ impl Run {
         bytes.into()
     }
 
-    /// Returns the bytes for a tail. A batch is not copied if the tail is written at once because of it.
-    fn payload(&self) -> Payload {
-        match &self.0[..] {
-            [one] if u64::from(one.batch.len()) >= WRITE_BYTES => Payload {
-                copied: Bytes::copy_from_slice(&prefix(one)),
-                shared: Some(one.batch.bytes().slice(PREFIX_LEN..)),
-            },
-            _ => self.copy().into(),
-        }
+    fn has_large_batch(&self) -> bool {
+        let is_large = |one: &QueuedAppend| one.batch.len() >= LARGE_BATCH_BYTES;
+        self.0.iter().any(is_large) || buggify("batch-counts-as-large")
     }
 
     async fn write(&self, file: &File) -> io::Result<()> {
@@ -129,7 +135,7 @@ impl Run {
             .await
     }
 
-    fn written(&self, file: File, payload: Option<Payload>) -> Written {
+    fn written(&self, file: File, copy: Option<Bytes>) -> Written {
         let (first, last) = (&self.0[0], &self.0[self.0.len() - 1]);
         Written {
             segment: first.segment,
@@ -137,7 +143,9 @@ impl Run {
             position: first.position,
             bytes: self.bytes(),
             end: (last.end(), last.generation),
-            payload,
+            copy,
+            is_large: false,
+            descriptor: None,
         }
     }
 }
@@ -153,6 +161,9 @@ pub(super) struct Write {
     in_use: InUse,
     /// The journal can commit it.
     is_small: bool,
+    is_large: bool,
+    /// Its fsync may run beside an earlier one of the log.
+    may_overlap: bool,
     /// Its acknowledgement waits for an fsync, so a power loss before it can leave a gap, but lose nothing.
     awaits_fsync: bool,
     descriptors: DescriptorBudget,
@@ -175,6 +186,10 @@ impl Write {
         } else {
             self.file.open().await?.file()
         };
+        let descriptor = match self.may_overlap {
+            true => OwnDescriptor::open(file, &self.descriptors).await,
+            false => None,
+        };
         self.run.write(file).await?;
         if let Some(allocation) = self.allocation {
             allocation.perform(files, first.segment, file).await;
@@ -189,7 +204,11 @@ impl Write {
                 .unsynced
                 .add_closed(first.segment, first.position, bytes);
         }
-        Ok(self.run.written(file.clone(), copy.map(Payload::from)))
+        Ok(Written {
+            is_large: self.is_large,
+            descriptor,
+            ..self.run.written(file.clone(), copy)
+        })
     }
 
     /// Returns false if the write is sure to be fsynced directly, through the descriptor that its commit keeps.
@@ -215,7 +234,7 @@ async fn release_allocation(files: &LogFiles) {
 
 /// Returns true if a segment is due for an fsync, although the journal commits its writes.
 fn ends_deferred_bytes(written: &Written) -> bool {
-    let step = match written.payload {
+    let step = match written.copy {
         None => return false,
         Some(_) if buggify("small-limits") => 1 << 10,
         Some(_) => MAX_DEFERRED_BYTES,
@@ -234,8 +253,6 @@ pub(super) enum Step {
 
 impl Storage {
     /// Keeps a request's permit until the appends of this turn are written, or in their tails.
-    ///
-    /// It is not a part of the request's buffer, because a batch that the journal shares would then keep its connection from reading ahead.
     pub(crate) fn hold_until_written(&mut self, permit: Option<OwnedSemaphorePermit>) {
         self.writer.new_permits.extend(permit);
     }
@@ -250,6 +267,7 @@ impl Storage {
             && matches!(log.phase, Phase::Accepting)
         {
             if log.queue.is_empty() {
+                log.queue = self.writer.spare_queues.pop().unwrap_or_default();
                 self.writer.queued.push(append.log);
                 log.recent.on_append(clock::mono(), append.base_offset);
             }
@@ -263,7 +281,6 @@ impl Storage {
         let mut events = Vec::new();
         self.writer.new_permits.clear();
         self.writer.permits = None;
-        self.writer.sharing.copy_overdue(&mut self.logs);
         let is_overdue = |_: &LogId, began: &mut Duration| clock::mono() - *began >= OVERDUE;
         for (id, _) in Vec::from_iter(self.writer.offloaded_at.extract_if(.., is_overdue)) {
             events.extend(self.wait_for_write(id).await.map(|event| (id, event)));
@@ -348,7 +365,8 @@ impl Storage {
             }
         };
         let (bytes, behind) = (run.bytes(), &mut self.writer.behind);
-        let is_small = self.directory.commits.is_small(log, bytes);
+        let is_large = run.has_large_batch();
+        let is_small = !is_large && self.directory.commits.is_small(log, bytes);
         let open_file = || Some(self.files.get((id, segment), log).get()?.file().clone());
         let descriptors = if is_small && buggify("descriptor-budget-spent") {
             &DescriptorBudget::new(0)
@@ -361,25 +379,32 @@ impl Storage {
             // A tail keeps its descriptor open.
             && log.files.unsynced.try_add(segment, &file, descriptors)
         {
-            let (payload, mut at) = (run.payload(), position);
-            for part in payload.parts() {
-                behind.push(&log.files, (segment, &file), at, part.clone(), free_space);
-                at += part.len() as u64;
-            }
-            if payload.shared.is_some() {
-                self.writer.sharing.add(id);
-            }
-            return Step::Done(self.on_written(id, Ok(run.written(file, Some(payload)))));
+            let copy = run.copy();
+            behind.push(
+                &log.files,
+                (segment, &file),
+                position,
+                copy.clone(),
+                free_space,
+            );
+            let written = run.written(file, Some(copy));
+            self.writer.recycle(run);
+            return Step::Done(self.on_written(id, Ok(written)));
         }
+        let awaits_fsync = self.options.flush == FlushPolicy::Sync;
+        // A tail needs its blocks, and an fsync is cheaper if it allocates none.
+        let needs_blocks = is_small || awaits_fsync && bytes >= LARGE_BATCH_BYTES.into();
         let allocate =
             || Allocation::plan(&log.files, (segment, position + bytes), bytes, free_space);
         Step::Write(Write {
-            allocation: is_small.then(allocate).flatten(),
+            allocation: needs_blocks.then(allocate).flatten(),
             run,
             file: self.files.get((id, segment), log),
             in_use: log.files.hold(),
             is_small,
-            awaits_fsync: self.options.flush == FlushPolicy::Sync,
+            is_large,
+            may_overlap: !is_small && self.directory.commits.may_overlap(log),
+            awaits_fsync,
             descriptors: descriptors.clone(),
             _space: space,
         })

@@ -20,7 +20,7 @@ use crate::io::{buggify_delay, clock};
 use crate::runtime::{Pool, Sender};
 
 /// A tail is written once it has this many bytes.
-pub(super) const WRITE_BYTES: u64 = 64 << 10;
+const WRITE_BYTES: u64 = 64 << 10;
 
 /// A tail is written at the latest this long after its first byte.
 pub(super) const MAX_AGE: Duration = Duration::from_secs(1);
@@ -42,6 +42,9 @@ const MAX_AHEAD: u64 = 256 << 10;
 const BUSY_SECONDS: u64 = 60;
 const MIN_BUSY_AHEAD: u64 = 64 << 10;
 const MAX_BUSY_AHEAD: u64 = 4 << 20;
+
+/// After a large batch, the upper bound is this many of a busy segment's shares of the free space, up to `MAX_BUSY_AHEAD`.
+const SHARES_IF_LARGE: u64 = 16;
 
 /// The writes of a log's tail that are scheduled and have not begun.
 #[derive(Debug, Default)]
@@ -68,7 +71,12 @@ impl Allocation {
         bytes: u64,
         free_space: &mut FreeSpace,
     ) -> Option<Self> {
-        let ahead = (end / 2).max(4 * bytes).clamp(MIN_AHEAD, MAX_AHEAD);
+        let ahead = if bytes > MAX_AHEAD / 4 {
+            let most = SHARES_IF_LARGE * free_space.share_per_log();
+            (end / 2).min(most).clamp(MAX_AHEAD, MAX_BUSY_AHEAD)
+        } else {
+            (end / 2).max(4 * bytes).clamp(MIN_AHEAD, MAX_AHEAD)
+        };
         let mut range = files.tail.allocated_to(segment).max(end)..end + ahead;
         if range.start >= end + ahead / 2 || !files.tail.can_allocate() {
             return None;

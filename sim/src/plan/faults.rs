@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The driver's buggify sites, each with the highest rate per million at which a cluster still makes progress. A seed
 /// divides the rate by 1, 2, 4 or 8.
-pub(crate) const SITES: [(&str, u32); 16] = [
+pub(crate) const SITES: [(&str, u32); 17] = [
     ("journal-commit-refused", 250_000),
     ("late-journal-retirement", 500_000),
     ("late-fsync-completion", 50_000),
@@ -21,6 +21,7 @@ pub(crate) const SITES: [(&str, u32); 16] = [
     ("watch-refused", 1_000_000),
     ("offset-index-corrupt", 4_000_000),
     ("offset-index-evicted", 250_000),
+    ("batch-counts-as-large", 800_000),
 ];
 
 /// A fault that the nemesis brings about.

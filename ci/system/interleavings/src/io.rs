@@ -40,6 +40,7 @@ pub(crate) mod task {
 
 pub(crate) mod disk {
     use std::io::{self, IoSlice};
+    use std::path::Path;
 
     use bytes::Bytes;
 
@@ -58,7 +59,20 @@ pub(crate) mod disk {
         has_lost_pages: bool,
     }
 
+    pub(crate) enum Open {
+        Write,
+    }
+
     impl File {
+        /// Files have no names, so none can be opened again.
+        pub(crate) async fn open(_: &Path, _: Open) -> io::Result<Self> {
+            Err(io::ErrorKind::NotFound.into())
+        }
+
+        pub(crate) fn path(&self) -> &Path {
+            Path::new("")
+        }
+
         pub(crate) fn content(&self) -> MutexGuard<'_, Content> {
             self.0.lock().unwrap()
         }

@@ -74,3 +74,8 @@ mod journal {
         }
     }
 }
+
+mod rollback {
+    #[derive(Debug)]
+    pub(super) struct CommitPoint;
+}

@@ -4,12 +4,15 @@
 //! 2. The coordinator appends `PrepareCommit` or `PrepareAbort` to its log. The outcome is final once that record is committed.
 //! 3. Only then does it send WriteTxnMarkers to the leaders of the transaction's partitions.
 //! 4. It retries until every partition has its marker. A new coordinator resumes from the prepare record.
-//! 5. It appends `CompleteCommit` or `CompleteAbort`, and the producer can begin its next transaction.
+//! 5. It appends `CompleteCommit` or `CompleteAbort`, and the producer can begin its next transaction. If that is
+//!    [recorded already](super::overlap), it appends `Ongoing` instead.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::overlap::Overlap;
 use super::transaction::Phase;
 use super::{LAST_EPOCH, NO_ID, Speaker, TopicPartition, Transaction, Transactions};
 use crate::coordinator::{Coordinators, Effects};
@@ -19,7 +22,7 @@ use crate::mutant;
 use crate::probe;
 use crate::protocol::Body;
 use crate::records::CommitNumber;
-use crate::replica::ReplicaTable;
+use crate::replica::{Partition, ReplicaTable};
 use crate::time::TimerId;
 use crate::turn::{Call, Marking, Turn, Until};
 use crate::wire::Str;
@@ -60,6 +63,10 @@ impl Transactions {
                 Ok(())
             }
             (Phase::PrepareCommit, true) | (Phase::PrepareAbort, false) => {
+                Err(ErrorCode::ConcurrentTransactions)
+            }
+            // It is the end of the next transaction.
+            _ if !transaction.overlap.partitions.is_empty() => {
                 Err(ErrorCode::ConcurrentTransactions)
             }
             _ => Err(ErrorCode::InvalidTxnState),
@@ -165,7 +172,7 @@ impl Transaction {
     }
 
     fn prepare(&mut self, id: &Str, commit: bool, is_bumped: bool, fx: &mut Effects) {
-        self.bumped = is_bumped;
+        (self.bumped, self.overlap) = (is_bumped, Overlap::default());
         self.phase = if commit {
             Phase::PrepareCommit
         } else {
@@ -173,9 +180,8 @@ impl Transaction {
         };
         self.number_commit(fx.end + fx.records.len() as Offset);
         self.write(id, fx);
+        self.await_commit(id, fx);
         let (log, id) = (fx.log, id.detach());
-        // `send_due_markers` gets the id once the high watermark has passed the record.
-        fx.awaited.push(id.clone());
         fx.disarm(TimerId::Transaction { log, id });
     }
 }
@@ -211,9 +217,9 @@ impl Coordinators<Transactions> {
         // One round is in flight at a time. Otherwise a late response could be taken for that of the next transaction.
         let is_in_flight = turn.calls.has_markers_in_flight(log, id);
         let transaction = coordinator.state.all.get(id);
-        let Some(transaction) =
-            transaction.filter(|transaction| transaction.is_ending() && !is_in_flight)
-        else {
+        let hw = replicas.get(log).map_or(0, Partition::hw);
+        let is_due = |it: &&Transaction| it.is_ending() && it.prepare_end <= hw && !is_in_flight;
+        let Some(transaction) = transaction.map(Box::as_ref).filter(is_due) else {
             return;
         };
         let (epoch, image) = (coordinator.epoch, turn.image);
@@ -255,6 +261,7 @@ impl Coordinators<Transactions> {
                 coordinator_epoch: epoch,
                 transaction_version: if transaction.bumped { BUMPED } else { 0 },
                 commit_number: CommitNumber::encode(transaction.commit_number),
+                next_may_be_open: transaction.overlap.may_have_begun,
                 ..WritableTxnMarker::default()
             };
             let mut request = WriteTxnMarkersRequest {
@@ -328,14 +335,15 @@ impl Coordinators<Transactions> {
         partitions: &[TopicPartition],
     ) {
         let is_in_flight = turn.calls.has_markers_in_flight(log, id);
+        let hw = replicas.get(log).map_or(0, Partition::hw);
         let mut is_complete = false;
         self.decide_in(turn, replicas, log, |state, fx| {
-            state.maybe_complete(id, partitions, fx);
+            state.maybe_complete(id, partitions, hw, fx);
             let pending = state
                 .all
                 .get(id)
                 .filter(|transaction| transaction.is_ending());
-            if let Some(transaction) = pending.filter(|_| !is_in_flight) {
+            if let Some(transaction) = pending.filter(|it| !is_in_flight && !it.places.is_empty()) {
                 let elapsed = fx.wall.0.saturating_sub(transaction.updated.0);
                 let backoff = (elapsed / 4)
                     .clamp(BACKOFF_MS.0, BACKOFF_MS.1)
@@ -354,11 +362,12 @@ impl Coordinators<Transactions> {
 
 // Step 5: the complete record.
 impl Transactions {
-    /// Notes that `written` have their markers, and completes the transaction once all partitions do.
+    /// Notes that `written` have their markers, and completes the transaction once all partitions do, and `hw` has passed its records.
     pub(super) fn maybe_complete(
         &mut self,
         id: &Str,
         written: &[TopicPartition],
+        hw: Offset,
         fx: &mut Effects,
     ) {
         let Some(transaction) = self
@@ -373,7 +382,7 @@ impl Transactions {
         }
         let has_all_markers = transaction.places.is_empty();
         mutant!(OneMarkerIsAll => has_all_markers = has_all_markers || !written.is_empty());
-        if !has_all_markers {
+        if !has_all_markers || hw < transaction.prepare_end {
             return;
         }
         transaction.phase = match transaction.phase {
@@ -381,9 +390,11 @@ impl Transactions {
             _ => Phase::CompleteAbort,
         };
         (transaction.started, transaction.commit_number) = (None, None);
+        transaction.prepare_end = 0;
         if let Some(next) = transaction.next.take() {
             transaction.become_another(next);
         }
+        transaction.maybe_begin_next(id, fx);
         transaction.write(id, fx);
     }
 }

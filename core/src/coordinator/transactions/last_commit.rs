@@ -75,6 +75,11 @@ impl Transaction {
         );
     }
 
+    /// Returns all partitions of the commit that is being completed, also those that have their markers.
+    pub(super) fn committing(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.last_commit.commit.iter().flat_map(|commit| &commit.2)
+    }
+
     /// Returns the known positions of the last commit's markers.
     pub(crate) fn commit_markers(&self) -> &[CommitMarker] {
         &self.last_commit.markers

@@ -3,6 +3,7 @@
 
 mod commit;
 mod last_commit;
+mod overlap;
 mod records;
 mod transaction;
 

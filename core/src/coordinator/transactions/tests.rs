@@ -64,7 +64,7 @@ fn who_has_no_epoch_left_goes_on_as_another_producer() {
         (state.all[&ID].producer, state.all[&ID].epoch),
         (1, i16::MAX)
     );
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     assert_eq!((state.all[&ID].producer, state.all[&ID].epoch), (0, 0));
     read_back(&state, fx);
     // It has not heard the answer.
@@ -75,7 +75,7 @@ fn who_has_no_epoch_left_goes_on_as_another_producer() {
     assert_eq!(state.end_with_bump(by(1, 3), true, || None, fx), unknown);
     let mut later = state.clone();
     assert!(later.end_with_bump(by(0, 0), false, || None, fx).is_ok());
-    later.maybe_complete(&ID, &[], fx);
+    later.maybe_complete(&ID, &[], Offset::MAX, fx);
     let late = later.end_with_bump(by(1, LAST_EPOCH), false, || None, fx);
     assert_eq!(late, unknown);
     let mut begin = |who| state.add(who, [("t".into(), 1)].into(), fx);
@@ -95,7 +95,7 @@ fn who_is_fenced_in_the_last_epoch_is_followed_by_another_producer() {
     assert_eq!(init(&mut state, fx), Err(ErrorCode::ConcurrentTransactions));
     assert_eq!(state.all[&ID].epoch, i16::MAX);
     assert_eq!(init(&mut state, fx), Err(ErrorCode::ConcurrentTransactions));
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     assert_eq!(init(&mut state, fx), Ok((2, 0)));
     read_back(&state, fx);
 }
@@ -154,7 +154,7 @@ fn who_goes_on_as_another_producer_waits_for_the_end_of_the_transaction_before()
     );
     let again = state.init(&ID, 0, 1000, Some((2, 0)), || Some(3), fx);
     assert_eq!(again, Err(waits));
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     assert_eq!(state.add(by(2, 0), [("t".into(), 1)].into(), fx), Ok(()));
 }
 
@@ -163,7 +163,7 @@ fn who_took_too_long_in_the_last_epoch_goes_on_as_another_producer() {
     let mut state = ongoing(LAST_EPOCH);
     let fx = &mut effects(0);
     time_out(&mut state, fx);
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     // No epoch is left that its markers could have.
     let next = state.end_with_bump(by(1, LAST_EPOCH), false, || Some(2), fx);
     assert_eq!(next, Ok((2, 0)));
@@ -182,7 +182,7 @@ fn who_took_too_long_goes_on_unless_another_has_come() {
         let mut state = ongoing(epoch);
         let fx = &mut effects(0);
         time_out(&mut state, fx);
-        state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+        state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
         let aborted = state
             .clone()
             .end_with_bump(by(1, epoch), false, || Some(2), fx);
@@ -211,7 +211,7 @@ fn who_wants_to_commit_what_took_too_long_is_fenced() {
     let commits =
         |state: &mut Transactions| state.end_with_bump(by(1, 3), true, || Some(2), &mut effects(0));
     assert_eq!(commits(&mut state), Err(ErrorCode::ProducerFenced));
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     assert_eq!(commits(&mut state), Err(ErrorCode::ProducerFenced));
 }
 
@@ -220,7 +220,7 @@ fn who_did_not_hear_that_it_is_another_producer_is_told_again() {
     let mut state = ongoing(LAST_EPOCH);
     let fx = &mut effects(0);
     assert_eq!(state.end(by(1, LAST_EPOCH), true, fx), Ok(()));
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     for fresh in [2, 3] {
         let given = state.init(&ID, 0, 1000, Some((1, LAST_EPOCH)), || Some(fresh), fx);
         assert_eq!(given, Ok((2, 0)));
@@ -248,9 +248,9 @@ fn what_is_said_of_the_next_transaction_waits_for_the_end_of_the_one_before() {
         aborts(&mut state, fx),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     assert_eq!(aborts(&mut state, fx), Ok((1, 2)));
-    state.maybe_complete(&ID, &[], fx);
+    state.maybe_complete(&ID, &[], Offset::MAX, fx);
     // Another has come since.
     assert_eq!(state.init(&ID, 0, 1000, None, || Some(2), fx), Ok((1, 3)));
     let fenced = Err(ErrorCode::ProducerFenced);
@@ -291,7 +291,7 @@ fn who_asks_again_and_again_uses_up_no_epochs() {
         let waits = state.init(&ID, 0, 1000, None, || Some(2), fx);
         assert_eq!(waits, Err(ErrorCode::ConcurrentTransactions));
     }
-    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], Offset::MAX, fx);
     // One epoch was for who is fenced.
     assert_eq!(state.init(&ID, 0, 1000, None, || Some(2), fx), Ok((1, 2)));
 }

@@ -4,9 +4,11 @@ use alloc::collections::BTreeSet;
 use core::time::Duration;
 
 use super::last_commit::LastCommit;
+use super::overlap::Overlap;
 use super::{LAST_EPOCH, TopicPartition, records};
 use crate::coordinator::Effects;
 use crate::error::ErrorCode;
+use crate::ids::Offset;
 use crate::records::CommitNumber;
 use crate::time::{TimerId, Wall};
 use crate::wire::Str;
@@ -81,6 +83,9 @@ pub struct Transaction {
     pub(super) bumped: bool,
     /// Set while the markers of a commit without a bumped epoch are being written.
     pub(super) commit_number: Option<CommitNumber>,
+    /// While it is ending: the offset after its last prepare record.
+    pub(super) prepare_end: Offset,
+    pub(super) overlap: Overlap,
     /// The producer that goes on once it has ended, for there is no epoch left.
     pub(super) next: Option<i64>,
     /// The producer that went on as this one, if it need not have heard.
@@ -104,6 +109,8 @@ impl Transaction {
             places: BTreeSet::new(),
             bumped: false,
             commit_number: None,
+            prepare_end: 0,
+            overlap: Overlap::default(),
             next: None,
             previous: None,
             last_commit: LastCommit::default(),
@@ -138,6 +145,7 @@ impl Transaction {
     pub(super) fn as_written(&self) -> Self {
         let mut written = self.clone();
         written.before = None;
+        written.overlap = Overlap::loaded(written.overlap.partitions);
         if self.is_ending() {
             written.places.clear();
         }
@@ -150,7 +158,7 @@ impl Transaction {
         self.track_commit();
         let mut record = records::state(id, self, fx.wall);
         // The positions of the markers are only evidence, and must not keep a commit from completing.
-        if self.phase == Phase::CompleteCommit && !fx.fits(core::slice::from_ref(&record)) {
+        if self.completes_commit() && !fx.fits(core::slice::from_ref(&record)) {
             self.last_commit.markers.clear();
             record = records::state(id, self, fx.wall);
         }
@@ -167,6 +175,7 @@ impl Transaction {
         let begins = self.phase != Phase::Ongoing;
         let mut after = self.clone();
         after.places.extend(places);
+        after.on_added();
         (after.phase, after.updated) = (Phase::Ongoing, fx.wall);
         if begins {
             after.started = Some(fx.wall);

@@ -22,8 +22,9 @@ impl Partition {
 }
 
 impl Appender<'_> {
-    /// Appends a coordinator's marker, and returns the offset after it. The coordinator repeats a marker whose response was lost.
-    /// `is_epoch_bumped` says that `epoch` is later than the transaction's (KIP-890).
+    /// Appends a coordinator's marker, and returns the offset after it, or `None` if the log needs none. The coordinator repeats a marker whose response was lost.
+    /// `is_epoch_bumped` says that `epoch` is later than the transaction's (KIP-890). `next_may_be_open` says that an earlier coordinator may have
+    /// begun the producer's next transaction.
     ///
     /// # Errors
     /// The error code for the WriteTxnMarkers response.
@@ -32,8 +33,8 @@ impl Appender<'_> {
         turn: &mut Turn<'_>,
         (producer, epoch, is_epoch_bumped): (i64, i16, bool),
         marker: Marker,
-        number: Option<CommitNumber>,
-    ) -> Result<Offset, ErrorCode> {
+        (number, next_may_be_open): (Option<CommitNumber>, bool),
+    ) -> Result<Option<Offset>, ErrorCode> {
         let partition = &mut *self.partition;
         if turn.is_stopping() {
             return Err(ErrorCode::NotLeaderOrFollower);
@@ -43,7 +44,7 @@ impl Appender<'_> {
         let has_written = producer < COPIED_PRODUCER && log.transactions.is_open(producer);
         if turn.image.is_mirror(&partition.topic) && !has_written {
             // The transaction has written nothing here, and its marker would take an offset of the source.
-            return Ok(log.end());
+            return Ok(None);
         }
         // On a full disk, a marker may use the reserved space.
         if !partition.takes_urgent() {
@@ -65,6 +66,14 @@ impl Appender<'_> {
         if known.is_some_and(|known| known > epoch || known == epoch && is_late) {
             return Err(ErrorCode::InvalidProducerEpoch);
         }
+        // The commit has its marker, so the open transaction is the next one. The number alone is no proof, because a rollback of the
+        // coordinator's log repeats it.
+        let is_repeated =
+            next_may_be_open && number.is_some() && last.is_some_and(|last| last.number == number);
+        mutant!(RepeatedCommitEndsNext => is_repeated = false);
+        if is_repeated && log.transactions.is_open(producer) {
+            return Ok(None);
+        }
         // The transaction's records may be in a replica that only the later metadata lists. The coordinator keeps the outcome, and retries.
         if known.is_none() && turn.is_metadata_outdated() {
             return Err(ErrorCode::KafkaStorageError);
@@ -74,7 +83,7 @@ impl Appender<'_> {
             leader.admissions.on_transaction_ended(producer);
         }
         let offsets = self.append(turn, batch);
-        Ok(offsets.ok_or(ErrorCode::NotLeaderOrFollower)?.end)
+        Ok(Some(offsets.ok_or(ErrorCode::NotLeaderOrFollower)?.end))
     }
 
     /// Ends the transactions that no coordinator will end. It aborts the copied ones of a promoted mirror, and repeats the

@@ -25,7 +25,7 @@ impl Replicas {
             LogEvent::ThrottledBytesSent(bytes) => self.leading.charge_throttle(turn, bytes),
             // The replica was removed while the driver worked on its log.
             _ if table.get(id).is_none() => {}
-            LogEvent::Opened(recovered) => self.on_opened(turn, id, recovered),
+            LogEvent::Opened(recovered) => self.on_opened(turn, id, *recovered),
             LogEvent::Written { upto, generation } => self.on_written(turn, id, upto, generation),
             LogEvent::Flushed { upto, generation } => self.on_flushed(turn, id, upto, generation),
             LogEvent::Rewritten {

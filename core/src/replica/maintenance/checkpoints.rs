@@ -172,7 +172,8 @@ impl Checkpoints {
         is_final
             || self.recovered_end.is_some_and(|end| safe >= end)
                 && self.is_worth_writing_early(turn, log)
-            || log.epoch_of_checkpoint(safe) > self.covered_epoch
+            || log.last_epoch() > Some(self.covered_epoch)
+                && log.epoch_of_checkpoint(safe) > self.covered_epoch
             || is_worth_writing && (is_roll_safe || self.appended_bytes >= interval)
     }
 }

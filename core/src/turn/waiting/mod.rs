@@ -1,5 +1,6 @@
 //! Replies that wait, and how a wait ends: what was waited for is there, or does not come, or does not come in time.
 
+mod marks;
 mod park;
 pub(crate) mod progress;
 mod slots;

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
+use super::marks::Marks;
 use super::progress::{Describing, Searching, Waiting};
 use super::slots::{Slot, Slots};
 use super::watched::{Watch, Watched};
@@ -71,7 +72,7 @@ impl Parked {
     }
 }
 
-/// What a log has to reach. The order groups marks by log and kind, so that a range of them can be released.
+/// What a log has to reach. The order groups marks by log and kind.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Mark {
     /// The log.
@@ -147,8 +148,7 @@ pub(crate) enum Then {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Park {
     entries: BTreeMap<ReqId, Parked>,
-    /// One index for each [`MarkKind`]. Every write releases two kinds, and producers usually wait for only one of them.
-    marks: [BTreeMap<Mark, BTreeSet<ReqId>>; 3],
+    marks: Marks,
     watches: BTreeMap<LogId, BTreeSet<ReqId>>,
     /// The number of logs that fetches watch, once for each fetch.
     watch_count: usize,
@@ -249,26 +249,20 @@ impl Park {
         kind: MarkKind,
         end: Offset,
     ) -> Vec<(ReqId, Response)> {
-        let range = Mark { log, kind, end: 0 }..=Mark { log, kind, end };
         let mut done = Vec::new();
-        for (mark, ids) in self.marks[kind as usize].extract_if(range, |_, _| true) {
-            for id in ids {
-                let settled = self
-                    .entries
-                    .get_mut(&id)
-                    .is_some_and(|parked| parked.reach(mark));
-                if !settled {
-                    continue;
-                }
-                match self.entries.remove(&id) {
-                    Some(Parked::Produce { response, .. }) => {
-                        done.push((id, Response::Produce(response)))
-                    }
-                    Some(Parked::Marked { response, .. }) => done.push((id, response)),
-                    _ => {}
-                }
+        self.marks.release(Mark { log, kind, end }, |mark, id| {
+            let parked = self.entries.get_mut(&id);
+            if !parked.is_some_and(|parked| parked.reach(mark)) {
+                return;
             }
-        }
+            match self.entries.remove(&id) {
+                Some(Parked::Produce { response, .. }) => {
+                    done.push((id, Response::Produce(response)))
+                }
+                Some(Parked::Marked { response, .. }) => done.push((id, response)),
+                _ => {}
+            }
+        });
         done
     }
 
@@ -290,7 +284,7 @@ impl Park {
         };
         let began = slots.wait_for_others();
         for Slot { mark, place, .. } in slots.give_up(log) {
-            set(&mut self.marks[mark.kind as usize], mark, id, false);
+            self.marks.set(mark, id, false);
             let row = &mut response.responses[place.0].partition_responses[place.1];
             row.error_code = code.code();
             if code != ErrorCode::None {
@@ -351,20 +345,17 @@ impl Park {
         if end <= before {
             return begin;
         }
-        let mark = |end| Mark {
+        let first = Mark {
             log,
             kind: MarkKind::Committed,
-            end,
+            end: before + 1,
         };
-        let marks = &self.marks[MarkKind::Committed as usize];
-        for (&mark, ids) in marks.range(mark(before + 1)..=mark(end)) {
-            for id in ids {
-                let Some(Parked::Produce { slots, wait, .. }) = self.entries.get_mut(id) else {
-                    continue;
-                };
-                if slots.store(mark) && slots.wait_for_others() {
-                    begin.push((*id, *wait));
-                }
+        for (mark, id) in self.marks.from(first).take_while(|(it, _)| it.end <= end) {
+            if let Some(Parked::Produce { slots, wait, .. }) = self.entries.get_mut(&id)
+                && slots.store(mark)
+                && slots.wait_for_others()
+            {
+                begin.push((id, *wait));
             }
         }
         begin
@@ -380,21 +371,7 @@ impl Park {
 
     /// Produces that wait for a mark of `log`.
     pub(crate) fn marked(&self, log: LogId) -> BTreeSet<ReqId> {
-        let first = Mark {
-            log,
-            kind: MarkKind::Stored,
-            end: 0,
-        };
-        let last = Mark {
-            log,
-            kind: MarkKind::Deleted,
-            end: Offset::MAX,
-        };
-        self.marks
-            .iter()
-            .flat_map(|marks| marks.range(first..=last))
-            .flat_map(|(_, ids)| ids.iter().copied())
-            .collect()
+        self.marks.requests(log)
     }
 
     /// Takes out what waits for `until`.
@@ -447,7 +424,7 @@ impl Park {
 
     /// All that replies wait for of logs.
     pub(crate) fn marks(&self) -> impl Iterator<Item = Mark> + '_ {
-        self.marks.iter().flat_map(BTreeMap::keys).copied()
+        self.marks.all()
     }
 
     /// All that requests wait for and that is decided elsewhere.
@@ -462,24 +439,19 @@ impl Park {
 
     /// The least high watermark of `log` that a reply waits for.
     pub(crate) fn first_committed(&self, log: LogId) -> Option<Offset> {
-        let (kind, end) = (MarkKind::Committed, 0);
-        // An upper bound would cost a second search.
-        let (mark, _) = self.marks[kind as usize]
-            .range(Mark { log, kind, end }..)
-            .next()?;
-        (mark.log == log).then_some(mark.end)
+        self.marks.first(log, MarkKind::Committed)
     }
 
     fn index(&mut self, id: ReqId, parked: &Parked, add: bool) {
         match parked {
             Parked::Produce { slots, .. } => {
                 for mark in slots.marks() {
-                    set(&mut self.marks[mark.kind as usize], mark, id, add);
+                    self.marks.set(mark, id, add);
                 }
             }
             Parked::Marked { marks, .. } => {
                 for &mark in marks {
-                    set(&mut self.marks[mark.kind as usize], mark, id, add);
+                    self.marks.set(mark, id, add);
                 }
             }
             Parked::Fetch { logs, .. } => {
@@ -516,7 +488,7 @@ fn all_of(conn: ConnId) -> RangeInclusive<ReqId> {
 }
 
 /// Adds `id` to the set at `key`, or takes it out; an empty set is not kept.
-fn set<K: Ord>(index: &mut BTreeMap<K, BTreeSet<ReqId>>, key: K, id: ReqId, add: bool) {
+pub(super) fn set<K: Ord, V: Ord>(index: &mut BTreeMap<K, BTreeSet<V>>, key: K, id: V, add: bool) {
     if add {
         index.entry(key).or_default().insert(id);
     } else if let Some(ids) = index.get_mut(&key) {

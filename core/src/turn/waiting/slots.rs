@@ -107,7 +107,9 @@ impl Slots {
     /// Those whose marks are not `before` something, and still `within` it.
     fn range(&self, before: impl Fn(Mark) -> bool, within: impl Fn(Mark) -> bool) -> Range<usize> {
         let first = self.all.partition_point(|slot| before(slot.mark));
-        let end = self.all.partition_point(|slot| within(slot.mark));
-        first..end
+        let count = self.all[first..]
+            .iter()
+            .take_while(|slot| within(slot.mark));
+        first..first + count.count()
     }
 }

@@ -107,7 +107,7 @@ impl Alone {
                 let Step::Done(recovered) = Recovery::new(Vec::new(), None).step() else {
                     panic!("an empty folder needs no reading");
                 };
-                inputs.push(Event::Log(log, LogEvent::Opened(recovered)));
+                inputs.push(Event::Log(log, LogEvent::Opened(Box::new(recovered))));
             }
             Effect::Append(append)
                 if self.lack.is_some() && !(append.urgent && self.lack == Some(Lack::Room)) =>
@@ -128,7 +128,7 @@ impl Alone {
                     Cut::To(_) => None,
                     Cut::Anew(start) => Some(Recovered::beginning_at(start)),
                 };
-                let opened = |recovered| Event::Log(log, LogEvent::Opened(recovered));
+                let opened = |recovered| Event::Log(log, LogEvent::Opened(Box::new(recovered)));
                 inputs.extend(recovered.map(opened));
             }
             Effect::Append(append) => {

@@ -158,7 +158,7 @@ fn no_way_is_made_for_what_an_earlier_leader_has_left_nor_for_a_stale_fetch() {
         alone.unread = true;
         comes_back(&mut alone, OTHER);
         let both = alone.node.partitions().find(|one| &*one.topic == "both");
-        let opened = LogEvent::Opened(recovered(placed(0, 1).bytes()));
+        let opened = LogEvent::Opened(Box::new(recovered(placed(0, 1).bytes())));
         alone.take(Event::Log(both.expect("it is hosted").id, opened));
         follow_with(&mut alone, ("both", 0), 2, |asked| {
             asked.last_fetched_epoch = last_epoch;

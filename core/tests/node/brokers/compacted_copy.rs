@@ -121,7 +121,7 @@ impl Follower {
         let Step::Done(recovered) = recovery.step() else {
             panic!("{:?}", recovery.step());
         };
-        let opened = Event::Log(self.partition().id, LogEvent::Opened(recovered));
+        let opened = Event::Log(self.partition().id, LogEvent::Opened(Box::new(recovered)));
         self.alone.take(opened);
     }
 }

@@ -167,7 +167,7 @@ fn a_log_with_an_epoch_that_is_still_to_come_is_damaged() {
             (late.id, late.state().clone())
         };
         let (id, _) = late(&alone);
-        let opened = LogEvent::Opened(recovered(placed(0, epoch).bytes()));
+        let opened = LogEvent::Opened(Box::new(recovered(placed(0, epoch).bytes())));
         alone.take(Event::Log(id, opened));
         let (_, state) = late(&alone);
         let damaged = state == State::Failed(Fault::Ahead { epoch, known: 0 });
@@ -439,7 +439,7 @@ fn what_is_noted_as_committed_is_so_after_a_restart() {
             committed: 1,
             ..recovered(placed(0, 0).bytes())
         };
-        alone.take(Event::Log(log, LogEvent::Opened(opened)));
+        alone.take(Event::Log(log, LogEvent::Opened(Box::new(opened))));
     }
     let both = |alone: &Alone, leads: bool| {
         let mut all = alone.node.partitions();

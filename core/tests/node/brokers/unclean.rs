@@ -272,7 +272,7 @@ fn a_log_that_is_begun_anew_may_hear_of_a_read_of_the_one_before() {
     assert!(all.any(|one| one.id == log && one.is_opening()));
     drop(all);
     alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
-    let opened = LogEvent::Opened(Recovered::empty());
+    let opened = LogEvent::Opened(Box::new(Recovered::empty()));
     alone.take(Event::Log(log, opened));
 }
 

@@ -27,7 +27,24 @@ pub(super) fn mark(
     coordinator_epoch: i32,
     transaction_version: i8,
 ) -> i16 {
+    mark_numbered(
+        alone,
+        by,
+        (coordinator_epoch, transaction_version),
+        (-1, false),
+    )
+}
+
+/// As [`mark`], with a commit number.
+pub(super) fn mark_numbered(
+    alone: &mut Alone,
+    by: Producer,
+    (coordinator_epoch, transaction_version): (i32, i8),
+    (commit_number, next_may_be_open): (i32, bool),
+) -> i16 {
     let marker = WritableTxnMarker {
+        commit_number,
+        next_may_be_open,
         producer_id: by.id,
         producer_epoch: by.epoch,
         transaction_result: true,
@@ -81,7 +98,7 @@ fn reopen(alone: &mut Alone, log: &Log) {
         segments: log.segments,
         ..Recovered::empty()
     };
-    alone.take(Event::Log(id, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(id, LogEvent::Opened(Box::new(recovered))));
 }
 
 #[test]
@@ -237,7 +254,7 @@ fn another_broker_does_not_wait_long_for_the_end_of_a_transaction() {
 }
 
 /// How far the coordinator is with the transaction.
-fn phase(alone: &mut Alone) -> Str {
+pub(super) fn phase(alone: &mut Alone) -> Str {
     described(alone).transaction_state
 }
 

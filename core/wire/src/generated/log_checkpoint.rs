@@ -269,30 +269,54 @@ impl Part for CheckpointSequenced {
 }
 
 /// `CheckpointMarked` of `LogCheckpoint`, version 0.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct CheckpointMarked {
     /// Versions 0+.
     pub offset: i64,
     /// Versions 0+.
     pub coordinator_epoch: i32,
+    /// Versions 0+, tag 0, default -1.
+    pub commit_number: i32,
+}
+
+impl Default for CheckpointMarked {
+    fn default() -> Self {
+        Self {
+            offset: 0,
+            coordinator_epoch: 0,
+            commit_number: -1,
+        }
+    }
 }
 
 impl Part for CheckpointMarked {
     const LEAST: usize = 13;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             offset: r.i64()?,
             coordinator_epoch: r.i32()?,
+            commit_number: -1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.commit_number = r.i32()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i64(self.offset);
         w.i32(self.coordinator_epoch);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.commit_number != -1 {
+            let tag = w.open_tag(&tags, 0);
+            w.i32(self.commit_number);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

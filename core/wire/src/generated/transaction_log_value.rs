@@ -34,6 +34,10 @@ pub struct TransactionLogValue {
     pub client_transaction_version: i16,
     /// Versions 1+, tag 9001. Highwater's own.
     pub commit_markers: Vec<CommitMarker>,
+    /// Versions 1+, tag 9002, default -1. Highwater's own.
+    pub commit_number: i32,
+    /// Versions 1+, tag 9003. Highwater's own.
+    pub next_partitions: Vec<NextPartitions>,
 }
 
 impl Default for TransactionLogValue {
@@ -51,6 +55,8 @@ impl Default for TransactionLogValue {
             transaction_start_timestamp_ms: 0,
             client_transaction_version: 0,
             commit_markers: Vec::new(),
+            commit_number: -1,
+            next_partitions: Vec::new(),
         }
     }
 }
@@ -73,6 +79,8 @@ impl Part for TransactionLogValue {
             transaction_start_timestamp_ms: r.i64()?,
             client_transaction_version: 0,
             commit_markers: Vec::new(),
+            commit_number: -1,
+            next_partitions: Vec::new(),
         };
         if flexible {
             let mut tags = r.tags()?;
@@ -83,6 +91,8 @@ impl Part for TransactionLogValue {
                     3 => it.next_producer_epoch = r.i16()?,
                     2 => it.client_transaction_version = r.i16()?,
                     9001 => it.commit_markers = r.array(true, v)?,
+                    9002 => it.commit_number = r.i32()?,
+                    9003 => it.next_partitions = r.array(true, v)?,
                     _ => r.skip_tag(),
                 }
             }
@@ -134,6 +144,20 @@ impl Part for TransactionLogValue {
                 v,
             )?;
         }
+        if v < 1 {
+            lacking(
+                self.commit_number == -1,
+                "TransactionLogValue.commit_number",
+                v,
+            )?;
+        }
+        if v < 1 {
+            lacking(
+                self.next_partitions.is_empty(),
+                "TransactionLogValue.next_partitions",
+                v,
+            )?;
+        }
         if flexible {
             let tags = w.open_tags();
             if self.previous_producer_id != -1 {
@@ -159,6 +183,16 @@ impl Part for TransactionLogValue {
             if !self.commit_markers.is_empty() {
                 let tag = w.open_tag(&tags, 9001);
                 w.array(true, v, &self.commit_markers)?;
+                w.close_tag(tag)?;
+            }
+            if self.commit_number != -1 {
+                let tag = w.open_tag(&tags, 9002);
+                w.i32(self.commit_number);
+                w.close_tag(tag)?;
+            }
+            if !self.next_partitions.is_empty() {
+                let tag = w.open_tag(&tags, 9003);
+                w.array(true, v, &self.next_partitions)?;
                 w.close_tag(tag)?;
             }
         }
@@ -233,6 +267,35 @@ impl Part for CommitMarker {
         w.i32(self.partition);
         w.i64(self.offset);
         w.i32(self.leader_epoch);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `NextPartitions` of `TransactionLogValue`, version 1.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct NextPartitions {
+    /// Versions 1+.
+    pub topic: Str,
+    /// Versions 1+.
+    pub partition_ids: Vec<i32>,
+}
+
+impl Part for NextPartitions {
+    const LEAST: usize = 3;
+
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic: r.string(true)?,
+            partition_ids: r.array(true, v)?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
+        w.string(true, &self.topic)?;
+        w.array(true, v, &self.partition_ids)?;
         w.no_tags();
         Ok(())
     }

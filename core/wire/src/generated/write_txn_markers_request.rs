@@ -91,6 +91,8 @@ pub struct WritableTxnMarker {
     pub transaction_version: i8,
     /// Versions 2+, tag 9001, default -1, ignorable. Highwater's own.
     pub commit_number: i32,
+    /// Versions 2+, tag 9002, ignorable. Highwater's own.
+    pub next_may_be_open: bool,
 }
 
 impl Default for WritableTxnMarker {
@@ -103,6 +105,7 @@ impl Default for WritableTxnMarker {
             coordinator_epoch: 0,
             transaction_version: 0,
             commit_number: -1,
+            next_may_be_open: false,
         }
     }
 }
@@ -119,11 +122,13 @@ impl Part for WritableTxnMarker {
             coordinator_epoch: r.i32()?,
             transaction_version: if v >= 2 { r.i8()? } else { 0 },
             commit_number: -1,
+            next_may_be_open: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 9001 if v >= 2 => it.commit_number = r.i32()?,
+                9002 if v >= 2 => it.next_may_be_open = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -143,6 +148,11 @@ impl Part for WritableTxnMarker {
         if v >= 2 && self.commit_number != -1 {
             let tag = w.open_tag(&tags, 9001);
             w.i32(self.commit_number);
+            w.close_tag(tag)?;
+        }
+        if v >= 2 && self.next_may_be_open {
+            let tag = w.open_tag(&tags, 9002);
+            w.bool(self.next_may_be_open);
             w.close_tag(tag)?;
         }
         Ok(())

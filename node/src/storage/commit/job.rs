@@ -4,15 +4,15 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use highwater_core::mutant;
+use highwater_core::probe;
 use highwater_core::{Gen, Offset, SegmentId};
 
-use crate::io::clock;
 use crate::io::disk::{self, File};
 use crate::storage::journal::{self, Journal, PendingEntry};
 use crate::storage::log_files::LogFiles;
-use crate::storage::payload::Payload;
-use crate::storage::sync_state::{Fsync, WrittenFiles};
+use crate::storage::sync_state::{Fsync, OwnDescriptor, WrittenFiles};
 use crate::storage::table::OpenLog;
 use crate::storage::{InUse, lack};
 
@@ -25,25 +25,30 @@ pub(in crate::storage) struct Written {
     pub(in crate::storage) bytes: u64,
     pub(in crate::storage) end: (Offset, Gen),
     /// The bytes, if they are few enough for the journal.
-    pub(in crate::storage) payload: Option<Payload>,
+    pub(in crate::storage) copy: Option<Bytes>,
+    /// It has a batch that is never worth writing twice.
+    pub(in crate::storage) is_large: bool,
+    /// Set if its fsync may run beside the log's others.
+    pub(in crate::storage) descriptor: Option<OwnDescriptor>,
 }
 
+/// Where a log waits for its next commit. An entry of a queue counts only while its log's [`Status`] agrees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Lane {
+pub(super) enum Queue {
     Journal,
     Direct,
+    /// For the direct lane, although a commit of the log is in flight there. The other logs go first.
+    Overlap,
 }
 
-/// Where a log is in the pipeline.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Status {
+    /// No commit is due.
     #[default]
     Idle,
-    Waiting(Lane),
-    InFlight {
-        /// Another commit is due once this one has ended.
-        has_next: bool,
-    },
+    Waiting(Queue),
+    /// A commit is due, but must wait for those in the direct lane.
+    Blocked,
 }
 
 /// The writes of a log since its last commit began.
@@ -52,10 +57,15 @@ pub(in crate::storage) struct Uncommitted {
     pub(super) status: Status,
     pub(in crate::storage) files: WrittenFiles,
     pub(super) bytes: u64,
+    pub(super) is_large: bool,
     /// A replay creates no file, so the name of a new segment needs an fsync of the directory.
     has_new_segment: bool,
+    /// The log could use the journal, if it had its id file.
+    needs_id_file: bool,
     /// Set if the journal can take all these writes.
-    entry: Option<PendingEntry>,
+    pub(super) entry: Option<PendingEntry>,
+    /// Set if it was opened before the first of these writes, and all are in its segment.
+    pub(super) descriptor: Option<OwnDescriptor>,
     /// The end of the log's last write.
     pub(super) end: Option<(Offset, Gen)>,
 }
@@ -64,10 +74,14 @@ impl Uncommitted {
     pub(super) fn add(&mut self, written: Written, log: &LogFiles, journal: Option<&Journal>) {
         // The file may have been created earlier, but its name is fsynced with its first batch.
         self.has_new_segment |= written.position == 0;
+        if self.has_new_segment {
+            self.descriptor = None;
+        } else if self.bytes == 0 {
+            self.descriptor = written.descriptor;
+        }
+        self.needs_id_file = written.copy.is_some() && !log.id_file.is_durable();
         let earlier = self.entry.take();
-        if let (Some(journal), Some(bytes), false) =
-            (journal, written.payload, self.has_new_segment)
-        {
+        if let (Some(journal), Some(bytes), false) = (journal, written.copy, self.has_new_segment) {
             self.entry = match earlier {
                 Some(entry) => journal.extend(entry, bytes),
                 None if self.bytes > 0 => None,
@@ -76,11 +90,8 @@ impl Uncommitted {
         }
         self.files.add(written.segment, &written.file);
         self.bytes += written.bytes;
+        self.is_large |= written.is_large || self.bytes > journal::MAX_LOG_BYTES;
         self.end = Some(written.end);
-    }
-
-    pub(in crate::storage) fn unshare(&mut self) {
-        self.entry.iter_mut().for_each(PendingEntry::unshare);
     }
 
     pub(super) fn can_use_journal(&self, log: &LogFiles) -> bool {
@@ -94,6 +105,9 @@ pub(in crate::storage) struct Job {
     /// Held until the result is sent, so that it cannot arrive after a truncation.
     in_use: InUse,
     written: WrittenFiles,
+    pub(super) bytes: u64,
+    /// Set if the job runs beside an earlier one of its log.
+    descriptor: Option<OwnDescriptor>,
     has_new_segment: bool,
     /// Set in the journal's lane.
     pub(in crate::storage) entry: Option<PendingEntry>,
@@ -105,37 +119,42 @@ pub(in crate::storage) struct Job {
 }
 
 impl Job {
-    /// Takes a log's uncommitted writes, if the log waits in `lane`.
-    pub(super) fn take(log: &mut OpenLog, lane: Lane, has_journal: bool) -> Option<Self> {
+    /// Takes a log's uncommitted writes, if the log waits in `queue`.
+    pub(super) fn take(log: &mut OpenLog, queue: Queue, scheduled_at: Duration) -> Option<Self> {
         let uncommitted = &mut log.uncommitted;
-        if uncommitted.status != Status::Waiting(lane) {
+        if uncommitted.status != Status::Waiting(queue) {
             return None;
         }
         uncommitted.status = Status::Idle;
         let end = uncommitted.end?;
         let next = Uncommitted {
-            status: Status::InFlight { has_next: false },
             end: Some(end),
             ..Uncommitted::default()
         };
         let taken = std::mem::replace(uncommitted, next);
-        let is_small = has_journal && taken.bytes <= journal::MAX_LOG_BYTES;
+        log.in_flight.begin(end, queue != Queue::Journal);
         Some(Self {
             in_use: log.files.hold(),
             written: taken.files,
+            bytes: taken.bytes,
+            descriptor: taken.descriptor.filter(|_| queue == Queue::Overlap),
             has_new_segment: taken.has_new_segment,
             entry: taken.entry.map(PendingEntry::dispatched),
-            needs_id_file: is_small && !log.files.id_file.is_durable(),
+            needs_id_file: taken.needs_id_file
+                && !taken.is_large
+                && !log.files.id_file.is_durable(),
             end,
-            scheduled_at: clock::mono(),
+            scheduled_at,
             directory_id: log.directory_id,
         })
     }
 
     /// Prepares the job for [`Self::sync`]. Drops the journal's copy, which no budget counts any more.
     pub(super) fn into_direct(self) -> Self {
-        for (segment, file) in self.written.iter() {
-            self.files().unsynced.add(*segment, file);
+        if self.descriptor.is_none() {
+            for (segment, file) in self.written.iter() {
+                self.files().unsynced.add(*segment, file);
+            }
         }
         Self {
             entry: None,
@@ -154,12 +173,18 @@ impl Job {
     }
 
     /// Fsyncs the segments, then the directory that names them. Calls `progress` between the steps.
-    pub(super) async fn sync(&self, progress: &mut impl FnMut()) -> io::Result<()> {
+    pub(super) async fn sync(&self, how: Fsync, progress: &mut impl FnMut()) -> io::Result<()> {
         let files = self.files();
         // Without the file the log only stays slower, so a failure is no error.
         let has_new_id = self.needs_id_file && files.id_file.create().await.is_ok();
         progress();
-        files.sync(Fsync::Blocking, progress).await?;
+        if let Some(descriptor) = &self.descriptor {
+            probe!(SegmentFsyncsOverlap);
+            files.write_tail().await?;
+            files.unsynced.sync_beside(descriptor, how).await?;
+        } else {
+            files.sync(how, progress).await?;
+        }
         if self.has_displaced_file()? {
             return self.missing("a segment file was deleted, moved or replaced in");
         }
@@ -183,7 +208,8 @@ impl Job {
                 synced => synced,
             };
         }
-        if disk::exists(&files.directory).await? {
+        // A segment that is in its place proves that the directory is.
+        if self.written.iter().next().is_some() || disk::exists(&files.directory).await? {
             return Ok(());
         }
         // The files were moved to where no start finds them.

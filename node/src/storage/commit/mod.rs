@@ -1,10 +1,12 @@
 //! The commit pipeline, which makes written appends durable.
 //!
 //! It has two independent lanes. Logs with small writes share one fsync of the [journal](super::journal), and the others are fsynced
-//! directly. A log has at most one commit in flight, so its commits end in order, and the journal never has bytes whose predecessors could
-//! still be lost. Writes that arrive meanwhile join the log's next commit.
+//! directly. A log can have [several commits](in_flight) in flight, in either lane. Writes that arrive while a lane is busy join the log's
+//! next commit.
 
 mod direct;
+mod fsync_time;
+mod in_flight;
 mod job;
 mod pacer;
 mod progress;
@@ -25,9 +27,11 @@ use super::table::{LogTable, OpenLog};
 use crate::io::{clock, task};
 use crate::runtime::Sender;
 use crate::telemetry::counts::Times;
-use direct::DirectLane;
+use direct::{DirectLane, Finished};
+pub(super) use fsync_time::FsyncTime;
+pub(super) use in_flight::InFlight;
 pub(super) use job::{Job, Uncommitted, Written};
-use job::{Lane, Status};
+use job::{Queue, Status};
 pub(super) use pacer::INTERVAL;
 use pacer::Pacer;
 pub(super) use progress::Progress;
@@ -39,6 +43,9 @@ const OS_FLUSH_BYTES: u64 = 64 << 20;
 /// With `flush=os`, a log is fsynced at the latest after this time, because only fsynced records are deleted or compacted.
 const OS_FLUSH_AGE: Duration = Duration::from_secs(30);
 
+/// The most commits of one log in the direct lane. A producer has five requests in flight.
+const MAX_DIRECT_COMMITS: usize = 6;
+
 /// For each log, the end up to which it is durable.
 type Results = Vec<(LogId, io::Result<(Offset, Gen)>)>;
 
@@ -48,8 +55,7 @@ pub(crate) struct FlushDone(Done);
 
 #[derive(Debug)]
 enum Done {
-    /// The thread that is free again, and its results.
-    Direct(usize, Results),
+    Direct(Finished, Results),
     Journaled {
         results: Results,
         /// These must be fsynced directly.
@@ -112,9 +118,8 @@ enum JournalState {
 pub(super) struct Commits {
     policy: FlushPolicy,
     journal: JournalState,
-    /// The logs that wait in each lane. An entry counts only while its log's [`Status`] agrees.
+    /// The logs of [`Queue::Journal`].
     for_journal: Vec<LogId>,
-    for_fsync: Vec<LogId>,
     /// The logs whose writes are left to the operating system for now.
     deferred: BTreeSet<LogId>,
     /// The journal takes no further commit yet.
@@ -129,6 +134,7 @@ pub(super) struct Commits {
 
 impl Commits {
     pub(super) fn new(policy: FlushPolicy, completions: Sender<Completion>) -> Self {
+        let times = Arc::default();
         Self {
             policy,
             journal: match policy {
@@ -136,14 +142,13 @@ impl Commits {
                 FlushPolicy::Os => JournalState::Off,
             },
             for_journal: Vec::new(),
-            for_fsync: Vec::new(),
             deferred: BTreeSet::new(),
             is_journal_busy: false,
             journal_commits: 0,
             pacer: Pacer::default(),
-            direct: DirectLane::start(),
+            direct: DirectLane::start(Arc::clone(&times), completions.clone()),
             watch: Watch::default(),
-            times: Arc::default(),
+            times,
             completions,
         }
     }
@@ -180,6 +185,12 @@ impl Commits {
     /// Returns true if there is a journal, and the log's uncommitted writes stay small enough for it with `bytes` more.
     pub(super) fn is_small(&self, log: &OpenLog, bytes: u64) -> bool {
         self.journal().is_some() && log.uncommitted.bytes + bytes <= journal::MAX_LOG_BYTES
+    }
+
+    /// Returns true if a log's next write is to open a descriptor, so that its fsync need not wait for an earlier one.
+    pub(super) fn may_overlap(&self, log: &OpenLog) -> bool {
+        let has_earlier = log.in_flight.direct() > 0 || log.uncommitted.bytes > 0;
+        self.policy == FlushPolicy::Sync && has_earlier && self.direct.wants_overlap()
     }
 
     /// Records a write, and schedules its commit: at once, or later if the policy leaves it to the operating system.
@@ -227,59 +238,64 @@ impl Commits {
     }
 
     fn schedule(&mut self, log: &mut OpenLog) {
-        let uncommitted = &mut log.uncommitted;
-        let (lane, queue) = if uncommitted.can_use_journal(&log.files) {
-            (Lane::Journal, &mut self.for_journal)
-        } else {
-            (Lane::Direct, &mut self.for_fsync)
-        };
-        uncommitted.status = match uncommitted.status {
-            Status::InFlight { .. } => Status::InFlight { has_next: true },
-            status => {
-                if status != Status::Waiting(lane) {
-                    queue.push(log.files.log);
-                }
-                Status::Waiting(lane)
+        let (id, uncommitted) = (log.files.log, &mut log.uncommitted);
+        let is_journaled = self.journal().is_some() && uncommitted.can_use_journal(&log.files);
+        let queue = match log.in_flight.direct() {
+            _ if is_journaled => Queue::Journal,
+            0 => Queue::Direct,
+            ..MAX_DIRECT_COMMITS if uncommitted.descriptor.is_some() => Queue::Overlap,
+            _ => {
+                uncommitted.status = Status::Blocked;
+                return;
             }
         };
+        let status = Status::Waiting(queue);
+        if std::mem::replace(&mut uncommitted.status, status) == status {
+            return;
+        }
+        if is_journaled {
+            self.for_journal.push(id);
+        } else {
+            // Other logs may need its share of the next frame.
+            uncommitted.entry = None;
+            self.direct.enqueue(id, queue);
+        }
     }
 
     /// Starts the commits for which their lane is free.
     pub(super) fn dispatch(&mut self, logs: &mut LogTable) {
-        let has_journal = self.journal().is_some();
-        let mut take = |queue: &mut Vec<LogId>, lane| -> Vec<Job> {
-            let job = |id| Job::take(logs.get_mut(id)?, lane, has_journal);
-            queue.drain(..).filter_map(job).collect()
-        };
-        let mut direct = take(&mut self.for_fsync, Lane::Direct);
-        if !self.is_journal_busy {
-            let mut jobs = take(&mut self.for_journal, Lane::Journal);
-            if !has_journal {
-                direct.append(&mut jobs);
-            }
-            if let (JournalState::Running(journal), Some(first)) = (&self.journal, jobs.first()) {
-                let progress = self.watch.begin(&self.completions, first.scheduled_at);
-                journal.commit(jobs, progress, self.pacer.on_commit(clock::mono()));
-                self.is_journal_busy = true;
-                self.journal_commits += 1;
-            }
+        if !self.is_journal_busy && !self.for_journal.is_empty() {
+            self.dispatch_journal(logs);
         }
-        if let Some(journal) = self.journal()
-            && direct.iter().any(|job| job.needs_id_file)
+        if self.direct.dispatch(logs, &mut self.watch)
+            && let Some(journal) = self.journal()
         {
             // The next commit of such a log can use the journal.
             journal.prepare();
         }
-        self.direct.extend(direct);
-        self.direct
-            .dispatch(&mut self.watch, &self.times, &self.completions);
     }
 
-    /// Frees the lane of a commit that has ended, schedules the next commits of its logs, and returns its results.
+    fn dispatch_journal(&mut self, logs: &mut LogTable) {
+        let now = clock::mono();
+        let mut jobs = Vec::with_capacity(self.for_journal.len());
+        let job = |id| Job::take(logs.get_mut(id)?, Queue::Journal, now);
+        jobs.extend(self.for_journal.drain(..).filter_map(job));
+        let JournalState::Running(journal) = &self.journal else {
+            return self.direct.add_rejected(jobs);
+        };
+        if !jobs.is_empty() {
+            let progress = self.watch.begin(&self.completions, now);
+            journal.commit(jobs, progress, self.pacer.on_commit(now));
+            self.is_journal_busy = true;
+            self.journal_commits += 1;
+        }
+    }
+
+    /// Frees the lane of a commit that has ended, schedules the next commits of its logs, and returns the results that are due.
     pub(super) fn finish(&mut self, done: FlushDone, logs: &mut LogTable) -> Results {
         let mut results = match done.0 {
-            Done::Direct(thread, results) => {
-                self.direct.on_finished(thread);
+            Done::Direct(finished, results) => {
+                self.direct.on_finished(&finished);
                 results
             }
             Done::Journaled {
@@ -294,7 +310,7 @@ impl Commits {
                 self.pacer.on_commit_ended(clock::mono());
                 self.is_journal_busy &= !is_ready;
                 self.journal_commits -= 1;
-                self.direct.extend(rejected);
+                self.direct.add_rejected(rejected);
                 results
             }
             Done::JournalReady => {
@@ -317,18 +333,24 @@ impl Commits {
                 return Vec::new();
             }
         };
-        for (id, result) in &mut results {
-            // After a failure the log gets no further commit, which would cover the failed one. It is closed or truncated.
-            let (Some(log), Ok(end)) = (logs.get_mut(*id), result) else {
-                continue;
+        results.retain_mut(|(id, result)| {
+            let Ok(end) = result else {
+                return true;
             };
-            mutant!(FlushCoversLaterWrites => *end = log.uncommitted.end.unwrap_or(*end));
-            if std::mem::take(&mut log.uncommitted.status) == (Status::InFlight { has_next: true })
-            {
-                self.schedule(log);
-            }
-        }
+            let durable = logs.get_mut(*id).and_then(|log| self.on_durable(log, *end));
+            durable.map(|durable| *end = durable).is_some()
+        });
         results
+    }
+
+    /// Handles a log's successful commit. Returns the end up to which the log is durable, if that has advanced.
+    fn on_durable(&mut self, log: &mut OpenLog, end: (Offset, Gen)) -> Option<(Offset, Gen)> {
+        let durable = log.in_flight.on_durable(end);
+        mutant!(FlushCoversLaterWrites => durable = durable.and(log.uncommitted.end));
+        if log.uncommitted.status != Status::Idle {
+            self.schedule(log);
+        }
+        durable
     }
 }
 

@@ -22,12 +22,12 @@ use std::path::Path;
 
 use bytes::Bytes;
 use highwater_core::SegmentId;
+use smallvec::SmallVec;
 use tokio::sync::mpsc;
 
 use super::Completion;
 use super::commit::{Job, Progress};
 use super::log_files::LogFiles;
-use super::payload::Payload;
 use super::reservation::{Counter, Reservation};
 use crate::runtime::{Pool, Sender};
 pub(super) use id::{IdFile, JournalId};
@@ -39,8 +39,9 @@ use writer::{Command, Writer};
 /// The name of the journal's directory.
 pub(super) const DIRECTORY: &str = "highwater.journal";
 
-/// A log with more uncommitted bytes gets an fsync of its own, which costs less than writing them twice. docs/internals/benchmarks.md has the
-/// measurement.
+/// A batch of this size gets an fsync of its segment, which costs less than writing it twice. So does a log with more uncommitted bytes than
+/// `MAX_LOG_BYTES`. docs/internals/benchmarks.md has the measurement.
+pub(super) const LARGE_BATCH_BYTES: u32 = 64 << 10;
 pub(super) const MAX_LOG_BYTES: u64 = 128 << 10;
 
 /// The most memory that the entries of one commit take.
@@ -68,17 +69,12 @@ impl Threads {
 pub(super) struct PendingEntry {
     segment: SegmentId,
     position: u64,
-    parts: Vec<Bytes>,
+    parts: SmallVec<[Bytes; 1]>,
     /// Its share of the next frame.
     frame_space: Option<Reservation>,
 }
 
 impl PendingEntry {
-    /// Replaces the entry's bytes by a copy, so that they keep no request in memory.
-    pub(super) fn unshare(&mut self) {
-        self.parts = vec![self.parts.concat().into()];
-    }
-
     /// Leaves the next frame to other entries, because this one's commit begins.
     pub(super) fn dispatched(self) -> Self {
         Self {
@@ -119,24 +115,22 @@ impl Journal {
         &self,
         log: &LogFiles,
         (segment, position): (SegmentId, u64),
-        bytes: Payload,
+        bytes: Bytes,
     ) -> Option<PendingEntry> {
         let header = format::entry_header_len(directory_name(log))?;
         let entry = PendingEntry {
             segment,
             position,
-            parts: Vec::new(),
+            parts: SmallVec::new(),
             frame_space: Some(self.pending.reserve(header as u64)),
         };
         self.extend(entry, bytes)
     }
 
     /// Adds the log's next bytes to its entry. Returns `None` if the next commit is full.
-    pub(super) fn extend(&self, mut entry: PendingEntry, bytes: Payload) -> Option<PendingEntry> {
-        let len: usize = bytes.parts().map(Bytes::len).sum();
-        entry.frame_space.as_mut()?.grow(len as u64);
-        entry.parts.push(bytes.copied);
-        entry.parts.extend(bytes.shared);
+    pub(super) fn extend(&self, mut entry: PendingEntry, bytes: Bytes) -> Option<PendingEntry> {
+        entry.frame_space.as_mut()?.grow(bytes.len() as u64);
+        entry.parts.push(bytes);
         (self.pending.get() <= self.max_pending).then_some(entry)
     }
 

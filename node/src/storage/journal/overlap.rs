@@ -11,14 +11,14 @@ use tokio::sync::oneshot;
 
 use crate::io::disk::File;
 use crate::io::{clock, task};
-use crate::storage::commit::{INTERVAL, Job, Progress};
+use crate::storage::commit::{FsyncTime, INTERVAL, Job, Progress};
 use crate::storage::sync_state::{Fsync, sync_file};
-
-/// Faster fsyncs run one at a time on the journal's thread, because overlapping them would save less than the thread switches cost.
-const SLOW: Duration = Duration::from_millis(2);
 
 /// This many commits may begin in the time of one fsync, so a request waits for at most 1.25 fsyncs. More would share fewer.
 const COMMITS_PER_FSYNC: u32 = 4;
+
+/// With fewer commits in flight, the next one does not wait for its share of that time. A transaction writes to two logs at nearly the same time.
+const UNPACED: usize = 2;
 
 /// Each has a thread and a file descriptor.
 const MAX_IN_FLIGHT: usize = 6;
@@ -38,10 +38,9 @@ type Synced = (io::Result<()>, Duration);
 #[derive(Debug, Default)]
 pub(super) struct Overlap {
     in_flight: VecDeque<(Commit, oneshot::Receiver<Synced>)>,
-    /// A moving average.
-    fsync_time: Duration,
-    /// The earliest start of the next commit, until the pipeline is told that it may begin one.
-    next_at: Option<Duration>,
+    fsync_time: FsyncTime,
+    /// The start of the last commit, until the pipeline is told that it may begin another.
+    last_began: Option<Duration>,
 }
 
 impl Overlap {
@@ -51,7 +50,7 @@ impl Overlap {
 
     /// Returns true if the next commit is to use [`Self::begin`].
     pub(super) fn is_wanted(&self) -> bool {
-        self.fsync_time >= SLOW || !self.is_empty()
+        self.fsync_time.is_slow() || !self.is_empty()
     }
 
     /// Fsyncs on the calling thread. No commit may be in flight.
@@ -64,7 +63,7 @@ impl Overlap {
     pub(super) fn begin(&mut self, commit: Commit, file: File) {
         let (result, synced) = oneshot::channel();
         task::spawn(async move { _ = result.send(sync(file, Fsync::Pooled).await) });
-        self.next_at = Some(commit.began + INTERVAL.max(self.fsync_time / COMMITS_PER_FSYNC));
+        self.last_began = Some(commit.began);
         self.in_flight.push_back((commit, synced));
     }
 
@@ -76,22 +75,25 @@ impl Overlap {
     }
 
     fn note(&mut self, (result, took): Synced) -> io::Result<()> {
-        self.fsync_time = (3 * self.fsync_time + took) / 4;
+        self.fsync_time.note(took);
         result
     }
 
     /// Returns the time at which [`Self::take_slot`] returns true, unless a commit must end first.
     pub(super) fn slot_at(&self) -> Option<Duration> {
-        self.next_at
-            .filter(|_| self.in_flight.len() < MAX_IN_FLIGHT)
+        let pause = match self.in_flight.len() {
+            0 => Duration::ZERO,
+            1..UNPACED => INTERVAL,
+            UNPACED..MAX_IN_FLIGHT => INTERVAL.max(self.fsync_time.get() / COMMITS_PER_FSYNC),
+            _ => return None,
+        };
+        Some(self.last_began? + pause)
     }
 
     /// Returns true, once for each [`Self::begin`], when the next commit may begin.
     pub(super) fn take_slot(&mut self) -> bool {
-        let is_free = self
-            .slot_at()
-            .is_some_and(|at| self.is_empty() || at <= clock::mono());
-        self.next_at.take_if(|_| is_free).is_some()
+        let is_free = self.slot_at().is_some_and(|at| at <= clock::mono());
+        self.last_began.take_if(|_| is_free).is_some()
     }
 }
 

@@ -295,7 +295,7 @@ impl Writer {
         active.last_entry_at = clock::mono();
         self.sequence += 1;
         active.file.append(&frame, self.sequence).await?;
-        // An entry may share the buffer of a request, which must not wait for the fsync.
+        // No budget counts the entries any more.
         jobs.iter_mut().for_each(|job| job.entry = None);
         if let Some(file) = descriptor {
             return Ok(Appended::Written(file));

@@ -110,6 +110,7 @@ fn one_fsync_commits_many_logs() {
             while flushed < ids.len() {
                 if let Some(Completion::FlushDone(done)) = inbox.recv().await {
                     flushed += logs.flush_done(done).len();
+                    logs.flush(false);
                 }
             }
             syncs.push(fault::disk_counts(node).syncs - before);

@@ -10,7 +10,6 @@ use super::journal::{PREPARATION, assert_survives, commit, journaled_with};
 use super::rig::{FOLDER, ID, Owner, TOPIC, options, start};
 use super::*;
 use crate::storage::journal::{DIRECTORY, MAX_LOG_BYTES};
-use crate::storage::payload::MAX_SHARED;
 
 /// Logs that can use the journal, each with its end offset and its size.
 pub(super) struct Many {
@@ -28,7 +27,7 @@ impl Many {
         Self::open_with(options, count, journal_bytes).await
     }
 
-    /// Opens one log with an I/O thread, and has the blocks allocated that a tail of large batches needs.
+    /// Opens one log with an I/O thread, and has blocks allocated for its tail.
     async fn with_tail(data: &Path) -> Self {
         let options = Options {
             io_threads: 1,
@@ -130,10 +129,8 @@ fn a_slow_fsync_delays_only_its_own_log_and_keeps_that_in_order() {
             assert_eq!(many.flushed().await.0, ID);
         }
         assert!(clock::mono() - began < Duration::from_secs(1));
-        assert_eq!(
-            [many.flushed().await, many.flushed().await],
-            [(bulk, 2), (bulk, 3)]
-        );
+        assert_eq!(many.flushed().await, (bulk, 3));
+        assert!(clock::mono() - began > Duration::from_secs(4));
     });
 }
 
@@ -146,19 +143,27 @@ fn large_batch(fill: u8) -> Batch {
 }
 
 #[test]
-fn a_large_batch_is_not_copied_and_survives_a_power_loss() {
+fn a_large_batch_is_written_once_into_allocated_blocks_and_survives_a_power_loss() {
     on_disks(4, async |node, data| {
         let (mut owner, known) = journaled_with(options(data), 4 << 20).await;
-        let mut shared = 0;
-        for fill in 0..4 {
-            let batch = large_batch(fill);
-            let buffer = batch.bytes().clone();
-            owner.take_in(batch).await;
+        owner.segment_bytes = 1 << 30;
+        for _ in 0..12 {
+            owner.take_in(large_batch(0xab)).await;
             owner.write().await;
-            shared += usize::from(!buffer.is_unique());
             commit(&mut owner).await;
         }
-        assert!(shared > 0);
+        for file in disk::list(&data.join(DIRECTORY)).await.expect("a list") {
+            let bytes = disk::read_file(&data.join(DIRECTORY).join(file.name)).await;
+            assert!(
+                !bytes
+                    .expect("a file")
+                    .windows(16)
+                    .any(|it| it == [0xab; 16])
+            );
+        }
+        let (segment, log) = (owner.log.segments.active(), owner.logs.logs.get(ID));
+        let tail = &log.expect("it is open").files.tail;
+        assert!(!tail.can_allocate() || tail.allocated_to(segment.id()) > segment.size + 200_000);
         assert_survives(node, data, owner, known).await;
     });
 }
@@ -171,13 +176,10 @@ fn a_connection_waits_for_its_writes_and_not_for_their_commits() {
         let limit = Arc::new(Semaphore::new(1));
         let permit = || Arc::clone(&limit).try_acquire_owned().expect("it is free");
 
-        let batch = large_batch(0);
-        let buffer = batch.bytes().clone();
         many.storage.hold_until_written(Some(permit()));
-        many.queue_batch(ID, batch);
+        many.queue(ID, 20_000);
         assert_eq!(limit.available_permits(), 0);
         many.storage.write().await;
-        assert!(!buffer.is_unique(), "the journal shares it");
 
         many.storage.hold_until_written(Some(permit()));
         many.queue(ID, 2 * MAX_LOG_BYTES);
@@ -197,26 +199,18 @@ fn a_hung_fsync_keeps_no_request_in_memory() {
     on_disks(1, async |_, data| {
         let mut many = Many::with_tail(data).await;
         ail(|disk| disk.sync_ms = 60_000..60_001);
-        let mut buffers = Vec::new();
-        for fill in 0..2 {
-            let batch = large_batch(fill);
-            buffers.push(batch.bytes().clone());
+        for len in [20_000, 100_000, 20_000, 100_000] {
+            let record = NewRecord {
+                value: Some(vec![1; len].into()),
+                ..NewRecord::default()
+            };
+            let batch = batch(&[record], Producer::NONE);
+            let buffer = batch.bytes().clone();
             many.queue_batch(ID, batch);
-            many.storage.write().await;
+            many.storage.write_now(ID).await;
             many.storage.flush(false);
-            clock::sleep(MAX_SHARED / 4).await;
+            assert!(buffer.is_unique());
         }
-        // The first batch is in the commit that hangs, and the second waits for the next one.
-        assert_eq!([0, 1].map(|at| buffers[at].is_unique()), [true, false]);
-        clock::sleep(MAX_SHARED).await;
-        many.storage.write().await;
-        assert!(buffers[1].is_unique());
-        heal();
-        let end = many.ends[0].0;
-        assert_eq!(
-            [many.flushed().await, many.flushed().await],
-            [(ID, end - 1), (ID, end)]
-        );
     });
 }
 

@@ -254,7 +254,7 @@ impl Owner {
             match self.inbox.recv().await.expect("the logs live") {
                 Completion::Opened(id, ticket, opened) => {
                     match self.logs.opened(id, &ticket, opened) {
-                        Some(LogEvent::Opened(recovered)) => return recovered,
+                        Some(LogEvent::Opened(recovered)) => return *recovered,
                         other => panic!("the log is not open: {other:?}"),
                     }
                 }
