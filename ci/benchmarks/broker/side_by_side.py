@@ -48,11 +48,12 @@ def start(stack: contextlib.ExitStack, directory: pathlib.Path, given: argparse.
     binary, kafka = given.binary or cargo.release("highwater"), start_kafka(stack, directory, given.replication)
 
     def highwater(program: pathlib.Path, name: str, **own: object) -> list[Any]:
-        cluster: Any = Cluster(program, directory / name, given.replication, min_insync_replicas=min(2, given.replication), **settings, **own)
+        count = given.replication
+        cluster: Any = Cluster(program, directory / name, count, min_insync_replicas=min(2, count), **settings, **own)
         stack.callback(cluster.kill)
         return list(cluster.start().nodes.values())
 
-    clusters = {}
+    clusters: dict[str, list[Any]] = {}
     for policy in ("sync", "os"):
         clusters |= {f"highwater/{policy}": highwater(binary, policy, flush=policy), f"kafka/{policy}": kafka}
     if given.baseline:
