@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 
 use super::commit::FlushDone;
 use super::free_space::FreeSpace;
+use super::journal::LARGE_BATCH_BYTES;
 use super::log_files::LogFiles;
 use super::reservation::{Counter, Reservation};
 use super::{Completion, lack};
@@ -71,7 +72,7 @@ impl Allocation {
         bytes: u64,
         free_space: &mut FreeSpace,
     ) -> Option<Self> {
-        let ahead = if bytes > MAX_AHEAD / 4 {
+        let ahead = if bytes >= LARGE_BATCH_BYTES.into() {
             let most = SHARES_IF_LARGE * free_space.share_per_log();
             (end / 2).min(most).clamp(MAX_AHEAD, MAX_BUSY_AHEAD)
         } else {

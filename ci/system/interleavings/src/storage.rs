@@ -65,6 +65,8 @@ mod free_space {
 }
 
 mod journal {
+    pub(super) const LARGE_BATCH_BYTES: u32 = u32::MAX;
+
     #[derive(Debug)]
     pub(super) struct IdFile;
 

@@ -60,8 +60,8 @@ pub(in crate::storage) struct Uncommitted {
     pub(super) is_large: bool,
     /// A replay creates no file, so the name of a new segment needs an fsync of the directory.
     has_new_segment: bool,
-    /// The log could use the journal, if it had its id file.
-    needs_id_file: bool,
+    /// The last write was small enough for the journal.
+    suits_journal: bool,
     /// Set if the journal can take all these writes.
     pub(super) entry: Option<PendingEntry>,
     /// Set if it was opened before the first of these writes, and all are in its segment.
@@ -79,7 +79,7 @@ impl Uncommitted {
         } else if self.bytes == 0 {
             self.descriptor = written.descriptor;
         }
-        self.needs_id_file = written.copy.is_some() && !log.id_file.is_durable();
+        self.suits_journal = written.copy.is_some();
         let earlier = self.entry.take();
         if let (Some(journal), Some(bytes), false) = (journal, written.copy, self.has_new_segment) {
             self.entry = match earlier {
@@ -140,7 +140,7 @@ impl Job {
             descriptor: taken.descriptor.filter(|_| queue == Queue::Overlap),
             has_new_segment: taken.has_new_segment,
             entry: taken.entry.map(PendingEntry::dispatched),
-            needs_id_file: taken.needs_id_file
+            needs_id_file: taken.suits_journal
                 && !taken.is_large
                 && !log.files.id_file.is_durable(),
             end,

@@ -211,6 +211,8 @@ fn a_hung_fsync_keeps_no_request_in_memory() {
             many.storage.flush(false);
             assert!(buffer.is_unique());
         }
+        heal();
+        while many.flushed().await != (ID, many.ends[0].0) {}
     });
 }
 
