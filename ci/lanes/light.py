@@ -12,6 +12,7 @@ The lane has no target. The data goes to TMPDIR.
 import argparse
 import collections
 import contextlib
+import copy
 import json
 import os
 import pathlib
@@ -59,7 +60,8 @@ def compare_brokers(brokers: list[LightLoads], shape: Shape, given: argparse.Nam
         if done >= 0:
             one_copy = disk_floor.measure(brokers[0].directory, FLOOR_KIB << 10, FLOOR_BYTES, False, False)
             add_floor(floor, {"MiB/s": one_copy["MiB/s"] / given.replication, "CPU s/GiB": one_copy["CPU s/GiB"] * given.replication})
-    return {**{broker.label: broker.figures for broker in brokers}, "disk floor": floor}
+    # Copies, because the warm-up with the next load adds to the figures.
+    return {**{broker.label: copy.deepcopy(broker.figures) for broker in brokers}, "disk floor": floor}
 
 
 def ratio(table: Table, figure: str) -> float | None:
