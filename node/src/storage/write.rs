@@ -122,8 +122,8 @@ impl Run {
         bytes.into()
     }
 
-    fn has_large_batch(&self) -> bool {
-        let is_large = |one: &QueuedAppend| one.batch.len() >= LARGE_BATCH_BYTES;
+    fn has_large_batch(&self, is_disk_behind: bool) -> bool {
+        let is_large = |one: &QueuedAppend| is_disk_behind && one.batch.len() >= LARGE_BATCH_BYTES;
         self.0.iter().any(is_large) || buggify("batch-counts-as-large")
     }
 
@@ -365,7 +365,10 @@ impl Storage {
             }
         };
         let (bytes, behind) = (run.bytes(), &mut self.writer.behind);
-        let is_large = run.has_large_batch();
+        let commits = &mut self.directory.commits;
+        let was_idle = commits.is_idle() && self.writer.offloaded_at.is_empty();
+        commits.backlog.on_write(bytes, was_idle);
+        let is_large = run.has_large_batch(commits.backlog.is_behind());
         let is_small = !is_large && self.directory.commits.is_small(log, bytes);
         let open_file = || Some(self.files.get((id, segment), log).get()?.file().clone());
         let descriptors = if is_small && buggify("descriptor-budget-spent") {

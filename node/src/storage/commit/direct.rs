@@ -47,7 +47,7 @@ enum Slot {
 pub(super) struct Finished {
     slot: Slot,
     bytes: u64,
-    mean_time: Duration,
+    pub(super) mean_time: Duration,
 }
 
 #[derive(Debug)]

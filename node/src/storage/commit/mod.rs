@@ -4,6 +4,7 @@
 //! directly. A log can have [several commits](in_flight) in flight, in either lane. Writes that arrive while a lane is busy join the log's
 //! next commit.
 
+mod backlog;
 mod direct;
 mod fsync_time;
 mod in_flight;
@@ -27,6 +28,7 @@ use super::table::{LogTable, OpenLog};
 use crate::io::{clock, task};
 use crate::runtime::Sender;
 use crate::telemetry::counts::Times;
+use backlog::Backlog;
 use direct::{DirectLane, Finished};
 pub(super) use fsync_time::FsyncTime;
 pub(super) use in_flight::InFlight;
@@ -126,6 +128,7 @@ pub(super) struct Commits {
     is_journal_busy: bool,
     journal_commits: usize,
     pacer: Pacer,
+    pub(super) backlog: Backlog,
     direct: DirectLane,
     watch: Watch,
     times: Arc<Times>,
@@ -146,6 +149,7 @@ impl Commits {
             is_journal_busy: false,
             journal_commits: 0,
             pacer: Pacer::default(),
+            backlog: Backlog::default(),
             direct: DirectLane::start(Arc::clone(&times), completions.clone()),
             watch: Watch::default(),
             times,
@@ -296,6 +300,7 @@ impl Commits {
         let mut results = match done.0 {
             Done::Direct(finished, results) => {
                 self.direct.on_finished(&finished);
+                self.backlog.on_commit(finished.mean_time);
                 results
             }
             Done::Journaled {
@@ -306,6 +311,7 @@ impl Commits {
             } => {
                 if !results.is_empty() {
                     self.times.note(took);
+                    self.backlog.on_commit(took);
                 }
                 self.pacer.on_commit_ended(clock::mono());
                 self.is_journal_busy &= !is_ready;

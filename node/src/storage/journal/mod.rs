@@ -39,8 +39,8 @@ use writer::{Command, Writer};
 /// The name of the journal's directory.
 pub(super) const DIRECTORY: &str = "highwater.journal";
 
-/// A batch of this size gets an fsync of its segment, which costs less than writing it twice. So does a log with more uncommitted bytes than
-/// `MAX_LOG_BYTES`. docs/internals/benchmarks.md has the measurement.
+/// A batch of this size gets an fsync of its segment while the disk is behind. A log with more uncommitted bytes than `MAX_LOG_BYTES`
+/// always does. docs/internals/benchmarks.md has the measurement.
 pub(super) const LARGE_BATCH_BYTES: u32 = 64 << 10;
 pub(super) const MAX_LOG_BYTES: u64 = 128 << 10;
 
