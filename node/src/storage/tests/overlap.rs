@@ -175,8 +175,11 @@ fn a_slow_disk_fsyncs_more_logs_at_a_time_than_the_lane_has_threads() {
         };
         let mut many = Many::open_with(options, 30, 1 << 20).await;
         ail(|disk| disk.sync_ms = 300..301);
-        many.append(ID, LARGE).await;
-        many.flushed().await;
+        // The first commit shows the journal's slowness, and the second the direct lane's.
+        for _ in 0..2 {
+            many.append(ID, LARGE).await;
+            many.flushed().await;
+        }
         let began = clock::mono();
         for id in (0..30).map(LogId) {
             many.append(id, LARGE).await;

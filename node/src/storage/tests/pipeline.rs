@@ -147,6 +147,11 @@ fn a_large_batch_is_written_once_into_allocated_blocks_and_survives_a_power_loss
     on_disks(4, async |node, data| {
         let (mut owner, known) = journaled_with(options(data), 4 << 20).await;
         owner.segment_bytes = 1 << 30;
+        // While the disk keeps up, a batch of this size uses the journal.
+        ail(|disk| disk.sync_ms = 100..101);
+        owner.take_in(large_batch(0xcd)).await;
+        owner.write().await;
+        commit(&mut owner).await;
         for _ in 0..12 {
             owner.take_in(large_batch(0xab)).await;
             owner.write().await;
