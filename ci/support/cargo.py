@@ -85,6 +85,11 @@ def build(binary: str) -> pathlib.Path:
     return OPTIMISED / "debug" / binary
 
 
+def example(name: str) -> pathlib.Path:
+    """Returns the path of an example program, which is built with every binary."""
+    return build("highwater").parent / "examples" / name
+
+
 def release(binary: str) -> pathlib.Path:
     """Builds a binary as its users do, and returns its path."""
     sh([*RELEASE, binary, *(["--package", binary] if binary in tools() else [])], ENVIRONMENT)

@@ -25,6 +25,11 @@ impl Task {
     pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> Self {
         Self(task::spawn(future))
     }
+
+    /// Spawns a task that runs the application's code, which may use tokio in a simulation too.
+    pub(crate) fn spawn_callback(future: impl Future<Output = ()> + Send + 'static) -> Self {
+        Self(crate::io::spawn_callback(future))
+    }
 }
 
 impl Drop for Task {

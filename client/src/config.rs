@@ -8,7 +8,31 @@ use highwater_security::ClientSecurity;
 use crate::client::Client;
 use crate::error::Error;
 use crate::fetcher::Isolation;
+use crate::partitioner::Partitioner;
 use crate::produce::Acks;
+
+/// `partition.assignment.strategy`: how a consumer group moves partitions between its members.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub enum Assignor {
+    /// The consumer gives up all partitions at each rebalance. As Kafka's Java consumer does, it also offers `cooperative-sticky`, so it
+    /// can join a group that uses that.
+    #[default]
+    Range,
+    /// The consumer keeps the partitions that do not move, with their positions (KIP-429).
+    CooperativeSticky,
+}
+
+/// `auto.offset.reset`: where a member starts in a partition for which its group has no offset.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub enum OffsetReset {
+    /// At the first record.
+    #[default]
+    Earliest,
+    /// After the last record. The consumer commits that offset at once, so that a rebalance, a rewind or a restart skips nothing more.
+    Latest,
+}
 
 /// Settings for a [`KafkaProducer`](crate::KafkaProducer) or a [`KafkaConsumer`](crate::KafkaConsumer).
 ///
@@ -37,6 +61,13 @@ pub struct Config {
     /// heartbeats in the background. A rebalance also waits this long for it, and at least a minute. With the default, `None`, the
     /// consumer leaves after 5 min, and a rebalance waits for one.
     pub max_poll_interval: Option<Duration>,
+    /// `partition.assignment.strategy`. The default is [`Assignor::Range`].
+    pub assignor: Assignor,
+    /// `group.instance.id`, which must be unique in the group (KIP-345). A consumer with one does not leave when it closes, and a
+    /// successor with the same ID gets its partitions without a rebalance, within [`Self::session_timeout`].
+    pub group_instance_id: Option<String>,
+    /// `auto.offset.reset`. The default is [`OffsetReset::Earliest`].
+    pub auto_offset_reset: OffsetReset,
     /// `isolation.level`. The default is `read_committed`, as in librdkafka.
     pub isolation: Isolation,
     /// `max.poll.records`. The default is 500, and 0 counts as 1.
@@ -45,6 +76,8 @@ pub struct Config {
     pub acks: Acks,
     /// `enable.idempotence`. The default is true. Without it, a retry can duplicate and reorder records.
     pub enable_idempotence: bool,
+    /// `partitioner`. The default is [`Partitioner::Java`], which differs from librdkafka's.
+    pub partitioner: Partitioner,
     /// `compression.type`. The default is none.
     pub compression: Compression,
     /// `linger.ms`: how long a batch that is not full waits for more records. The default is 0. Batches still form then, from
@@ -80,10 +113,14 @@ impl Config {
             transaction_timeout: Duration::from_secs(60),
             session_timeout: Duration::from_secs(45),
             max_poll_interval: None,
+            assignor: Assignor::Range,
+            group_instance_id: None,
+            auto_offset_reset: OffsetReset::Earliest,
             isolation: Isolation::ReadCommitted,
             max_poll_records: 500,
             acks: Acks::All,
             enable_idempotence: true,
+            partitioner: Partitioner::Java,
             compression: Compression::None,
             linger: Duration::ZERO,
             batch_size: 16 << 10,

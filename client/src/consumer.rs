@@ -28,6 +28,7 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::io::clock;
 use crate::member::Member;
+use crate::subscription::Subscription;
 
 /// A poll without records waits at least this long, so that a loop of polls lets the background task run.
 const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(1);
@@ -35,12 +36,15 @@ const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(1);
 /// The protocol's timeouts have 31 bits.
 const MAX_REBALANCE_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
-/// A member of a consumer group, with the classic protocol and the range assignor.
+/// A member of a consumer group, with the classic protocol.
 ///
 /// [`Self::without_group`] returns a consumer whose partitions the application assigns.
 ///
-/// A member commits only when told to (`enable.auto.commit=false`). It reads a partition from the start if the group has no offset for it,
-/// or if retention has deleted that offset (`auto.offset.reset=earliest`). After a rebalance it continues from the committed offsets.
+/// A member commits only when told to (`enable.auto.commit=false`). If the group has no offset for a partition,
+/// [`Config::auto_offset_reset`] applies. If retention has deleted the offset, the member continues at the log start.
+///
+/// After a rebalance it continues from the committed offsets, except in the partitions that it keeps with
+/// [`Assignor::CooperativeSticky`](crate::Assignor::CooperativeSticky). It returns no records during a rebalance.
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), highwater_client::Error> {
@@ -97,17 +101,16 @@ impl Drop for Polling<'_> {
 impl KafkaConsumer {
     /// Returns a consumer of `topics`. It joins the group at its first poll, so this call needs no runtime.
     ///
+    /// As in librdkafka, an entry that begins with `^` is a regular expression, such as `^orders-`. It is matched against all topics
+    /// but the internal ones, every 15 s.
+    ///
     /// # Errors
-    /// If `bootstrap_servers` is malformed, or `topics` is empty.
+    /// If `bootstrap_servers` or a regular expression is malformed, or `topics` is empty.
     pub fn subscribe(config: &Config, group: &str, topics: &[&str]) -> Result<Self, Error> {
-        if topics.is_empty() {
-            return Err(Error::Missing(
-                "a consumer must subscribe to at least one topic".to_owned(),
-            ));
-        }
+        let mut member = Member::subscribing(group, Subscription::new(topics)?);
         config.client()?;
-        let topics = Vec::from_iter(topics.iter().map(|topic| (*topic).to_owned()));
-        let mut member = Member::with_topics(group, &topics);
+        member.assignor = config.assignor;
+        member.instance_id = config.group_instance_id.as_deref().map(Into::into);
         member.session_timeout = config.session_timeout;
         // The group must wait for a member that is still processing records.
         let max_poll_interval = config.max_poll_interval.unwrap_or_default();
@@ -180,13 +183,15 @@ impl KafkaConsumer {
             let step = shared.wait(|state, waiter| {
                 let joins = state.joins;
                 let step = state.poll(deadline, waiter);
-                if state.joins != joins || matches!(step, Some(Step::Call(_))) {
+                if state.joins != joins || matches!(step, Some(Step::Call(..))) {
                     self.partitions = state.assignment.partitions();
                 }
                 step
             });
             match step.await {
-                Step::Call(event) => self.callbacks.start(event, &self.context),
+                Step::Call(event, partitions) => {
+                    self.callbacks.start(event, partitions, &self.context)
+                }
                 Step::Return(result) => {
                     shared.lock().last_poll = Some(clock::mono());
                     return result;
@@ -195,7 +200,7 @@ impl KafkaConsumer {
         }
     }
 
-    /// Commits the offsets of the records that polls have returned since the last rebalance. Does nothing if they are already committed.
+    /// Commits the offsets of the records that polls have returned since their partitions were assigned. Does nothing if they are already committed.
     ///
     /// # Errors
     /// If the group has rebalanced without this consumer, or the coordinator does not respond. The next poll then continues from the
@@ -239,7 +244,7 @@ impl KafkaConsumer {
         self.background.shared.update(State::rewind);
     }
 
-    /// Makes polls continue at `offset` in an assigned partition, until the next rebalance.
+    /// Makes polls continue at `offset` in an assigned partition, until it is revoked.
     ///
     /// If polls have returned records of the partition, [`Self::commit`] now commits `offset` for it. An offset before the log start
     /// moves to the log start, and one beyond the log end makes polls fail.
@@ -259,7 +264,7 @@ impl KafkaConsumer {
 
     /// Stops returning and fetching the records of an assigned partition. Keep polling, so that the consumer stays in its group.
     ///
-    /// A rebalance resumes all partitions. [`RebalanceListener::assigned`] can pause them again.
+    /// A partition that is assigned again is no longer paused. [`RebalanceListener::assigned`] can pause it.
     ///
     /// # Errors
     /// If the partition is not assigned.
@@ -282,7 +287,8 @@ impl KafkaConsumer {
             .map(|(topic, partition)| (topic.as_str(), *partition))
     }
 
-    /// Leaves the group without committing, so that the other members need not wait for the session timeout.
+    /// Leaves the group without committing, so that the other members need not wait for the session timeout. A member with a
+    /// [`Config::group_instance_id`] does not leave.
     ///
     /// It first calls the listener's `revoked` or `lost`, and waits for the commits that have begun.
     ///
@@ -296,8 +302,8 @@ impl KafkaConsumer {
         let _polling = Polling::begin(shared);
         self.background.start();
         let earlier = self.callbacks.finish(&self.context).await;
-        if let Some(event) = shared.update(State::revoke) {
-            self.callbacks.start(event, &self.context);
+        if let Some(Step::Call(event, partitions)) = shared.update(State::revoke_all) {
+            self.callbacks.start(event, partitions, &self.context);
         }
         let revoked = self.callbacks.finish(&self.context).await;
         shared.update(|state| state.is_closing = true);

@@ -34,6 +34,7 @@ mod addresses;
 pub mod admin;
 #[doc(hidden)]
 pub mod assign;
+mod assignors;
 mod background;
 #[cfg(feature = "backup")]
 #[doc(hidden)]
@@ -65,12 +66,13 @@ mod producer;
 mod records;
 mod routing;
 mod share;
+mod subscription;
 mod topics;
 mod transaction;
 mod versions;
 
 pub use commit::Committed;
-pub use config::Config;
+pub use config::{Assignor, Config, OffsetReset};
 pub use consumer::{
     ConsumerRecord, GroupMetadata, KafkaConsumer, RebalanceContext, RebalanceListener,
 };
@@ -79,6 +81,7 @@ pub use fetcher::Isolation;
 pub use highwater_batches::{Header, Record};
 pub use highwater_core::records::Compression;
 pub use highwater_security::{ClientSecurity, ConfigError};
+pub use partitioner::Partitioner;
 pub use produce::Acks;
 pub use producer::{DeliveryFuture, KafkaProducer, ProducerRecord, RecordMetadata};
 pub use share::{AcknowledgeType, KafkaShareConsumer, ShareRecord};

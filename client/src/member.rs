@@ -11,11 +11,14 @@ use highwater_core::wire::generated::{
     HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
 };
 
-use crate::assign::{ASSIGNOR, Share, deal, share, subscription, wanted};
+use crate::assign::{Share, share, subscription};
+use crate::assignors::{COOPERATIVE_STICKY, RANGE, assign, subscription_of};
 use crate::client::{Client, REST, Whom, passes};
 use crate::commit::Committed;
+use crate::config::Assignor;
 use crate::error::Error;
 use crate::io::clock;
+use crate::subscription::Subscription;
 
 /// How long a member may be silent before the group goes on without it: as long as with Kafka's own consumers, for whoever prints may have to
 /// wait for whoever reads that.
@@ -37,13 +40,15 @@ pub(crate) const ILLEGAL_GENERATION: i16 = 22;
 pub(crate) const UNKNOWN_MEMBER: i16 = 25;
 pub(crate) const REBALANCING: i16 = 27;
 const MEMBER_ID_REQUIRED: i16 = 79;
+pub(crate) const FENCED_INSTANCE: i16 = 82;
 
 /// A member of a group that reads one or more topics.
 #[derive(Clone, Debug)]
 pub struct Member {
     group: String,
-    /// Never empty.
-    topics: Vec<String>,
+    subscription: Subscription,
+    pub(crate) assignor: Assignor,
+    pub(crate) instance_id: Option<Str>,
     /// Empty until the coordinator has given one.
     id: Str,
     generation: i32,
@@ -67,18 +72,15 @@ struct Shared {
 impl Member {
     /// One that is yet to join.
     pub fn new(group: &str, topic: &str) -> Self {
-        Self::with_topics(group, &[topic.to_owned()])
+        Self::subscribing(group, Subscription::of_names(&[topic]))
     }
 
-    /// Returns a member that subscribes to several topics and has not joined yet.
-    ///
-    /// # Panics
-    /// If `topics` is empty.
-    pub fn with_topics(group: &str, topics: &[String]) -> Self {
-        assert!(!topics.is_empty(), "a member subscribes to a topic");
+    pub(crate) fn subscribing(group: &str, subscription: Subscription) -> Self {
         Self {
             group: group.to_owned(),
-            topics: topics.to_vec(),
+            subscription,
+            assignor: Assignor::Range,
+            instance_id: None,
             id: Str::default(),
             generation: -1,
             session_timeout: SESSION,
@@ -94,25 +96,41 @@ impl Member {
     /// # Errors
     /// If the group does not take it in.
     pub async fn join(&mut self, client: &mut Client) -> Result<Vec<i32>, Error> {
-        let mut assignment = self.join_all(client).await?;
-        Ok(assignment.remove(&self.topics[0]).unwrap_or_default())
+        let mut assignment = self.join_all(client, &Share::new()).await?;
+        Ok(assignment
+            .remove(self.subscription.first_name())
+            .unwrap_or_default())
     }
 
-    /// Like [`Member::join`], but returns the assigned partitions of all subscribed topics.
+    /// Like [`Member::join`], but returns the assigned partitions of all subscribed topics. `owned` has those that the member keeps meanwhile.
     ///
     /// # Errors
-    /// If the coordinator rejects the member.
-    pub async fn join_all(&mut self, client: &mut Client) -> Result<Share, Error> {
+    /// If the coordinator rejects the member, or has evicted one that owns partitions.
+    pub(crate) async fn join_all(
+        &mut self,
+        client: &mut Client,
+        owned: &Share,
+    ) -> Result<Share, Error> {
+        let owned_since = if owned.is_empty() {
+            -1
+        } else {
+            self.generation
+        };
         let timeout = client.retry_timeout.saturating_add(self.rebalance_timeout);
         let end = clock::mono().saturating_add(timeout);
         loop {
-            let error = match self.join_once(client).await {
+            let error = match self.join_once(client, owned, owned_since).await {
                 Ok(partitions) => return Ok(partitions),
                 Err(error) => error,
             };
             match error.code() {
                 Some(REBALANCING | MEMBER_ID_REQUIRED) => {}
-                Some(UNKNOWN_MEMBER | ILLEGAL_GENERATION) => self.id = Str::default(),
+                Some(UNKNOWN_MEMBER | ILLEGAL_GENERATION) => {
+                    self.id = Str::default();
+                    if !owned.is_empty() {
+                        return Err(error);
+                    }
+                }
                 _ if passes(Whom::Coordinator(&self.group), &error) => {
                     client.doubt();
                     clock::sleep(REST).await;
@@ -125,7 +143,21 @@ impl Member {
         }
     }
 
-    async fn join_once(&mut self, client: &mut Client) -> Result<Share, Error> {
+    async fn join_once(
+        &mut self,
+        client: &mut Client,
+        owned: &Share,
+        owned_since: i32,
+    ) -> Result<Share, Error> {
+        let metadata = subscription(self.subscription.resolve(client).await?, owned, owned_since);
+        let assignors: &[&str] = match self.assignor {
+            Assignor::Range => &[RANGE, COOPERATIVE_STICKY],
+            Assignor::CooperativeSticky => &[COOPERATIVE_STICKY],
+        };
+        let protocols = assignors.iter().map(|name| JoinGroupRequestProtocol {
+            name: (*name).into(),
+            metadata: metadata.clone(),
+        });
         let whom = Whom::Coordinator(&self.group);
         let request = JoinGroupRequest {
             group_id: self.group.as_str().into(),
@@ -134,10 +166,8 @@ impl Member {
                 .unwrap_or(i32::MAX),
             member_id: self.id.clone(),
             protocol_type: CONSUMERS.into(),
-            protocols: vec![JoinGroupRequestProtocol {
-                name: ASSIGNOR.into(),
-                metadata: subscription(&self.topics),
-            }],
+            protocols: protocols.collect(),
+            group_instance_id: self.instance_id.clone(),
             ..JoinGroupRequest::default()
         };
         let joined = client
@@ -150,9 +180,20 @@ impl Member {
         self.generation = joined.generation_id;
         self.shared = None;
         let assignments = if joined.leader == joined.member_id {
-            let topics: BTreeSet<Str> = joined.members.iter().flat_map(wanted).collect();
+            let topics: BTreeSet<Str> = joined
+                .members
+                .iter()
+                .flat_map(|member| subscription_of(member).topics)
+                .collect();
             let counts = counts(client, topics.iter()).await?;
-            let assignments = deal(&joined.members, &counts);
+            let assignments = match joined.skip_assignment {
+                true => Vec::new(),
+                false => assign(
+                    joined.protocol_name.as_deref().unwrap_or(RANGE),
+                    &joined.members,
+                    &counts,
+                ),
+            };
             let looked = clock::mono();
             self.shared = Some(Shared { counts, looked });
             assignments
@@ -164,7 +205,8 @@ impl Member {
             generation_id: self.generation,
             member_id: self.id.clone(),
             protocol_type: Some(CONSUMERS.into()),
-            protocol_name: Some(ASSIGNOR.into()),
+            protocol_name: joined.protocol_name,
+            group_instance_id: self.instance_id.clone(),
             assignments,
             ..SyncGroupRequest::default()
         };
@@ -221,12 +263,17 @@ impl Member {
             group_id: self.group.as_str().into(),
             generation_id: self.generation,
             member_id: self.id.clone(),
+            group_instance_id: self.instance_id.clone(),
             ..HeartbeatRequest::default()
         }
     }
 
-    /// True if this member leads the group, and there are other partitions than those that it has shared out.
+    /// True if this member leads the group, and there are other partitions than those that it has shared out. Also true if its
+    /// patterns match other topics.
     pub(crate) async fn has_more(&mut self, client: &mut Client) -> bool {
+        if self.subscription.has_changed(client).await {
+            return true;
+        }
         let Some(shared) = &mut self.shared else {
             return false;
         };
@@ -249,7 +296,8 @@ impl Member {
         client: &mut Client,
         offsets: &BTreeMap<i32, Offset>,
     ) -> Result<bool, Error> {
-        let offsets = Committed::from([(self.topics[0].clone(), offsets.clone())]);
+        let offsets =
+            Committed::from([(self.subscription.first_name().to_owned(), offsets.clone())]);
         self.commit_all(client, &offsets).await
     }
 
@@ -306,7 +354,11 @@ impl Member {
     fn no_fault(&self, code: i16) -> Result<(), Error> {
         match code {
             0 => Ok(()),
-            code => Err(Error::refused(format!("group {}", self.group), code, None)),
+            code => {
+                let why = (code == FENCED_INSTANCE)
+                    .then_some("a later consumer has the same Config::group_instance_id");
+                Err(Error::refused(format!("group {}", self.group), code, why))
+            }
         }
     }
 }

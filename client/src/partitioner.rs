@@ -1,6 +1,28 @@
-//! Chooses a key's partition as Kafka's Java producer does.
+//! Chooses a key's partition.
 
-/// Returns the index of the key's partition among `count` partitions.
+/// How a producer chooses the partition of a key. All producers of a topic must agree, or the records of a key lose their order.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub enum Partitioner {
+    /// The default of Kafka's Java producer, which librdkafka calls `murmur2_random`.
+    #[default]
+    Java,
+    /// `consistent_random`, the default of librdkafka and so of the crate `rdkafka`. An empty key counts as no key.
+    Librdkafka,
+}
+
+impl Partitioner {
+    /// Returns `None` if any partition will do.
+    pub(crate) fn partition(self, key: &[u8], count: usize) -> Option<i32> {
+        match self {
+            Self::Java => Some(partition_of(key, count) as i32),
+            Self::Librdkafka if key.is_empty() => None,
+            Self::Librdkafka => Some((crc32fast::hash(key) as usize % count) as i32),
+        }
+    }
+}
+
+/// Returns the index of the key's partition among `count` partitions, as Kafka's Java producer chooses it.
 ///
 /// # Panics
 /// If `count` is 0.
@@ -32,6 +54,13 @@ fn murmur2(key: &[u8]) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn librdkafka_takes_the_crc_of_a_key_that_is_not_empty() {
+        let partition = |key: &str| Partitioner::Librdkafka.partition(key.as_bytes(), 1_000);
+        // The check value of CRC-32 is 3,421,780,262.
+        assert_eq!([partition("123456789"), partition("")], [Some(262), None]);
+    }
 
     #[test]
     fn keys_hash_as_for_kafkas_java_clients() {

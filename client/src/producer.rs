@@ -31,7 +31,6 @@ use crate::config::Config;
 use crate::consumer::{GroupMetadata, KafkaConsumer};
 use crate::error::Error;
 use crate::io::clock;
-use crate::partitioner::partition_of;
 use crate::produce::{Acks, Producer};
 
 /// The limit on a batch and on the buffer. The protocol's lengths have 31 bits.
@@ -222,7 +221,8 @@ impl KafkaProducer {
             topic.request_count(reply, clock::mono());
         });
         let count = count.await.map_err(|_| stopped())??;
-        Ok(partition_of(key, count) as i32)
+        let partitioner = self.shared().lock().config.partitioner;
+        Ok(partitioner.partition(key, count).unwrap_or(0))
     }
 
     /// Begins a transaction.

@@ -58,7 +58,8 @@ mod names;
 mod node;
 mod notice;
 mod older_releases;
-mod pattern;
+#[doc(hidden)]
+pub mod pattern;
 pub mod probe;
 mod protocol;
 mod quorum;

@@ -11,7 +11,7 @@ use regex_automata::util::{start, syntax};
 /// A pattern that must match a whole name.
 ///
 /// As with Kafka's RE2/J, matching takes at most time in proportion to the name and the pattern. Classes such as `\w` are ASCII.
-pub(crate) struct Pattern {
+pub struct Pattern {
     dfa: DFA,
     cache: Cache,
     work: usize,
@@ -19,7 +19,7 @@ pub(crate) struct Pattern {
 
 impl Pattern {
     /// Returns `None` if the pattern is invalid, or compiles to more than `max_bytes`.
-    pub(crate) fn new(pattern: &str, max_bytes: usize) -> Option<Self> {
+    pub fn new(pattern: &str, max_bytes: usize) -> Option<Self> {
         // The parser needs memory in proportion to the text.
         let pattern = from_re2(Some(pattern).filter(|text| text.len() <= max_bytes / 8)?);
         let syntax = syntax::Config::new().unicode(false).utf8(false);
@@ -42,7 +42,8 @@ impl Pattern {
         })
     }
 
-    pub(crate) fn is_match(&mut self, name: &str) -> bool {
+    /// Returns true if the whole name matches.
+    pub fn is_match(&mut self, name: &str) -> bool {
         self.is_match_within(name, usize::MAX)
     }
 

@@ -7,7 +7,7 @@
 //! ordered, and the machines belong to the runtime: several seeds may run one after another on one thread. The code
 //! above must do its part, for these differ between two runs of a seed in one process: `tokio::select!` without
 //! `biased;`, the order in which `tokio::sync::watch` (unlike `Notify`, `mpsc`, `oneshot`) wakes several waiters, and
-//! the order of a `HashMap`. `tokio::time` and `tokio::spawn` do not work here at all.
+//! the order of a `HashMap`. `tokio::time` and `tokio::spawn` work only inside a [`guest`].
 //!
 //! This crate is internal to Highwater. Any release may change it.
 #![cfg(madsim)]
@@ -18,6 +18,7 @@ pub mod crash_point;
 pub mod disk;
 pub mod entropy;
 pub mod fault;
+pub mod guest;
 mod machine;
 pub mod net;
 pub mod process;

@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 use crate::disk::tree::Tree;
 use crate::entropy::Stream;
 use crate::fault::{DiskCounts, DiskError, DiskKnobs, MessageFault};
+use crate::guest::Alarm;
 use crate::net::{Fuse, Life};
 
 /// One node's machine.
@@ -51,6 +52,8 @@ pub(crate) struct Machine {
     /// Whether the current process of the node was told to stop, and who waits for that.
     pub(crate) stopping: bool,
     pub(crate) stop: Arc<Notify>,
+    /// The tokio runtime of the current process, if it has one.
+    pub(crate) guest: Weak<Alarm>,
     pub(crate) life: Arc<Life>,
     /// What breaks each connection, with the peer's address.
     pub(crate) fuses: Vec<(IpAddr, Weak<Fuse>)>,

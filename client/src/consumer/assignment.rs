@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use highwater_core::Offset;
 
 use super::record::ConsumerRecord;
+use crate::assign::Share;
 use crate::commit::Committed;
 use crate::error::Error;
 use crate::fetcher::Positions;
@@ -30,17 +31,35 @@ pub(super) struct Assignment {
 }
 
 impl Assignment {
-    /// Replaces all partitions, and gives up the offsets that are not committed.
-    pub(super) fn replace(&mut self, positions: Positions) {
-        let partitions = positions.into_iter().map(|(key, fetch_position)| {
-            let partition = Partition {
-                fetch_position,
-                ..Partition::default()
-            };
-            (key, partition)
-        });
-        self.partitions = partitions.collect();
-        self.settle(self.version);
+    pub(super) fn add(&mut self, positions: Positions) {
+        for (key, position) in positions {
+            self.partitions.entry(key).or_default().fetch_position = position;
+        }
+    }
+
+    /// Removes partitions. Returns true if that may have discarded offsets that are not committed.
+    pub(super) fn remove(&mut self, keys: &[(String, i32)]) -> bool {
+        let mut was_consumed = false;
+        for partition in keys.iter().filter_map(|key| self.partitions.remove(key)) {
+            was_consumed |= partition.consumed.is_some();
+        }
+        let has_discarded = was_consumed && self.has_uncommitted();
+        if self.partitions.values().all(|one| one.consumed.is_none()) {
+            self.settle(self.version);
+        }
+        has_discarded
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.partitions.is_empty()
+    }
+
+    pub(super) fn by_topic(&self) -> Share {
+        let mut by_topic = Share::new();
+        for (topic, index) in self.partitions.keys() {
+            by_topic.entry(topic.clone()).or_default().push(*index);
+        }
+        by_topic
     }
 
     pub(super) fn insert(&mut self, topic: &str, index: i32, offset: Offset) -> Result<(), Error> {

@@ -36,7 +36,8 @@ pub(super) struct Commit {
 
 impl State {
     pub(super) fn group_metadata(&self) -> Result<GroupMetadata, Error> {
-        if !matches!(self.phase, Phase::Active | Phase::Revoking) {
+        // A cooperative member still owns its partitions during a join, and its commit follows the join.
+        if !matches!(self.phase, Phase::Active) && self.assignment.is_empty() {
             return Err(self.assignment_changed());
         }
         if let Some(why) = self.lost {

@@ -4,12 +4,15 @@ use std::time::Duration;
 
 use highwater_core::ErrorCode;
 
-use super::state::{Phase, State};
+use super::group::on_group_error;
+use super::state::{Change, Phase, State};
 use crate::assign::Share;
 use crate::background::Monitor;
 use crate::client::Client;
+use crate::commit::Committed;
+use crate::config::OffsetReset;
 use crate::error::Error;
-use crate::fetcher::{Fetcher, Positions};
+use crate::fetcher::{Fetcher, Isolation, Positions};
 use crate::offsets::When;
 use crate::routing::CoordinatorKind;
 
@@ -108,32 +111,78 @@ impl Fetching<'_> {
         });
     }
 
-    async fn load(&mut self, partitions: Share) {
-        let (group, coordinator) = {
-            let state = self.shared.lock();
-            let group = state.group().to_owned();
-            (group, state.coordinator.clone())
-        };
-        // The coordinator has just responded, but the first bootstrap server may be dead.
-        let key = (CoordinatorKind::Group, group.clone());
-        let coordinator = coordinator.map(|address| (key, address));
-        self.client.coordinators.extend(coordinator);
-        let committed = match self.client.stable_offsets(&group, &partitions).await {
-            Ok(committed) => committed,
-            Err(error) => {
-                return self
-                    .update(|state| (state.phase, state.error) = (Phase::Idle, Some(error)));
-            }
-        };
-        let mut positions = Positions::new();
-        for (topic, partitions) in partitions {
-            for partition in partitions {
-                let offset = committed.get(&topic).and_then(|all| all.get(&partition));
-                // If the log starts later, the first fetch is out of range and `reset` moves the position.
-                positions.insert((topic.clone(), partition), offset.copied().unwrap_or(0));
+    async fn load(&mut self, mut partitions: Share) {
+        let mut removed = Vec::new();
+        for (topic, index) in self.shared.lock().assignment.partitions() {
+            let assigned = partitions.get_mut(&topic);
+            if assigned.is_none_or(|all| all.extract_if(.., |other| *other == index).count() == 0) {
+                removed.push((topic, index));
             }
         }
-        self.update(|state| state.phase = Phase::Loaded(positions));
+        partitions.retain(|_, added| !added.is_empty());
+        let loaded = self.load_positions(&partitions).await;
+        self.update(|state| match loaded {
+            // A poll may have begun to revoke the kept partitions.
+            _ if !matches!(state.phase, Phase::Loading(_)) => {}
+            Ok(added) => state.phase = Phase::Loaded(Change { removed, added }),
+            Err(error) => {
+                state.error = Some(error).filter(|error| !on_group_error(state, error));
+                state.phase = Phase::Idle;
+            }
+        });
+    }
+
+    async fn load_positions(&mut self, partitions: &Share) -> Result<Positions, Error> {
+        let (member, coordinator, reset, isolation) = {
+            let state = self.shared.lock();
+            (
+                state.member.clone(),
+                state.coordinator.clone(),
+                state.config.auto_offset_reset,
+                state.config.isolation,
+            )
+        };
+        let Some(member) = member.filter(|_| !partitions.is_empty()) else {
+            return Ok(Positions::new());
+        };
+        let (group, member_id, generation) = member.identity();
+        // The coordinator has just responded, but the first bootstrap server may be dead.
+        let key = (CoordinatorKind::Group, group.to_owned());
+        let coordinator = coordinator.map(|address| (key, address));
+        self.client.coordinators.extend(coordinator);
+        let committed = self.client.stable_offsets(group, partitions).await?;
+        let end = match isolation {
+            Isolation::ReadCommitted => When::Stable,
+            Isolation::ReadUncommitted => When::End,
+        };
+        let (mut positions, mut ends) = (Positions::new(), Committed::new());
+        for (topic, indexes) in partitions {
+            let mut offsets = committed.get(topic).cloned().unwrap_or_default();
+            let missing = Vec::from_iter(
+                indexes
+                    .iter()
+                    .copied()
+                    .filter(|index| !offsets.contains_key(index)),
+            );
+            if reset == OffsetReset::Latest && !missing.is_empty() {
+                let found = self.client.offsets(topic, &missing, end).await?;
+                offsets.extend(&found);
+                ends.insert(topic.clone(), found);
+            }
+            // If the log starts later, the first fetch is out of range and `reset` moves the position.
+            positions.extend(indexes.iter().map(|index| {
+                (
+                    (topic.clone(), *index),
+                    offsets.get(index).copied().unwrap_or(0),
+                )
+            }));
+        }
+        if !ends.is_empty() {
+            self.client
+                .commit_all(group, (member_id, generation), &ends)
+                .await?;
+        }
+        Ok(positions)
     }
 
     async fn fetch(&mut self, positions: &Positions) -> Result<(), Error> {

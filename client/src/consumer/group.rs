@@ -8,7 +8,7 @@ use crate::background::{Monitor, Waiter};
 use crate::client::{Client, REST, Whom, passes};
 use crate::error::Error;
 use crate::io::clock;
-use crate::member::{ILLEGAL_GENERATION, Member, REBALANCING, UNKNOWN_MEMBER};
+use crate::member::{FENCED_INSTANCE, ILLEGAL_GENERATION, Member, REBALANCING, UNKNOWN_MEMBER};
 use crate::routing::CoordinatorKind;
 
 const EVICTED: &str = "the group has rebalanced without this consumer";
@@ -81,10 +81,10 @@ fn next_job(state: &mut State, next_heartbeat: Duration, waiter: &mut Waiter) ->
 }
 
 /// Records what an error code says about the membership. Returns false if it says nothing.
-fn on_group_error(state: &mut State, error: &Error) -> bool {
+pub(super) fn on_group_error(state: &mut State, error: &Error) -> bool {
     match error.code() {
         Some(REBALANCING) => state.is_rebalancing = true,
-        Some(UNKNOWN_MEMBER | ILLEGAL_GENERATION) => state.lost = Some(EVICTED),
+        Some(UNKNOWN_MEMBER | ILLEGAL_GENERATION | FENCED_INSTANCE) => state.lost = Some(EVICTED),
         _ => return false,
     }
     true
@@ -106,7 +106,8 @@ impl Group<'_> {
     }
 
     async fn join(&mut self) {
-        let result = self.member.join_all(&mut self.client).await;
+        let owned = self.shared.lock().assignment.by_topic();
+        let result = self.member.join_all(&mut self.client, &owned).await;
         let now = clock::mono();
         (self.next_heartbeat, self.retry_end) = (now + self.member.heartbeat_interval(), None);
         let key = (CoordinatorKind::Group, self.member.identity().0.to_owned());
@@ -116,10 +117,16 @@ impl Group<'_> {
         links.retain(|address, _| coordinator.as_ref().is_none_or(|at| at == address));
         self.shared.update(|state| {
             (state.member, state.coordinator) = (Some(self.member.clone()), coordinator);
-            (state.is_rebalancing, state.must_rewind, state.lost) = (false, false, None);
+            (state.is_rebalancing, state.lost) = (false, None);
+            // Only the positions of new partitions are loaded.
+            state.must_rewind &= !owned.is_empty();
             (state.confirmed_at, state.heartbeat_error) = (now, None);
             match result {
                 Ok(partitions) => state.phase = Phase::Loading(partitions),
+                // The next poll calls `lost`. If the error lasts, the join after that reports it.
+                Err(error) if !owned.is_empty() && on_group_error(state, &error) => {
+                    state.phase = Phase::Idle
+                }
                 Err(error) => (state.phase, state.error) = (Phase::Idle, Some(error)),
             }
         });
@@ -175,7 +182,7 @@ impl Group<'_> {
     }
 
     async fn leave(&mut self) -> Result<(), Error> {
-        if self.member.identity().1.is_empty() {
+        if self.member.identity().1.is_empty() || self.member.instance_id.is_some() {
             return Ok(());
         }
         self.member.clone().leave(&mut self.client).await

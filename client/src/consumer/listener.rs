@@ -16,7 +16,8 @@ use crate::error::Error;
 /// Callbacks for changes of a consumer's assignment. See
 /// [`KafkaConsumer::set_rebalance_listener`](crate::KafkaConsumer::set_rebalance_listener).
 ///
-/// Every rebalance takes all partitions away with `revoked` or `lost`, and then calls `assigned` with the whole new assignment.
+/// By default, every rebalance takes all partitions away with `revoked` or `lost`, and then calls `assigned` with the whole new assignment.
+/// With [`Assignor::CooperativeSticky`](crate::Assignor::CooperativeSticky), `revoked` and `assigned` get only the partitions that move.
 /// `revoked` and `lost` are skipped if the consumer has no partitions.
 ///
 /// Only `poll` and `close` start a callback, and they wait for it. If the poll is cancelled, the callback still runs to its end in
@@ -122,14 +123,15 @@ impl Callbacks {
     }
 
     /// Starts a callback in a task. If it only ran during polls, a cancelled poll could suspend it while it holds a lock.
-    pub(super) fn start(&mut self, event: Event, consumer: &RebalanceContext) {
+    pub(super) fn start(
+        &mut self,
+        event: Event,
+        partitions: Vec<(String, i32)>,
+        consumer: &RebalanceContext,
+    ) {
         let Some(listener) = &self.listener else {
             return;
         };
-        let partitions = consumer.shared.lock().assignment.partitions();
-        if partitions.is_empty() && event != Event::Assigned {
-            return;
-        }
         let shared = Arc::clone(&consumer.shared);
         let mut callback = listener(event, RebalanceContext { shared }, partitions);
         let (reply, outcome) = oneshot::channel();
@@ -143,7 +145,7 @@ impl Callbacks {
         self.running = Some(Running {
             event,
             outcome,
-            _task: Task::spawn(async { drop(reply.send(caught.await)) }),
+            _task: Task::spawn_callback(async { drop(reply.send(caught.await)) }),
         });
     }
 

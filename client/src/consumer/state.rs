@@ -5,11 +5,12 @@
 //! | `Idle` | A poll | `Joining` |
 //! | `Joining` | The task, after SyncGroup | `Loading`, or `Idle` on an error |
 //! | `Loading` | The task, after OffsetFetch | `Loaded`, or `Idle` on an error |
-//! | `Loaded` | A poll, which calls `assigned` | `Active` |
-//! | `Active` | A poll, which calls `revoked` or `lost` | `Revoking` |
-//! | `Revoking` | A poll, after that callback | `Joining` |
+//! | `Loaded` | A poll, which calls `assigned`, or first `revoked` for kept partitions that have moved | `Active` or `Revoking` |
+//! | `Active` | A poll, which calls `revoked` or `lost` unless it keeps the partitions | `Revoking` or `Joining` |
+//! | `Revoking` | A poll, after that callback | `Loaded` or `Joining` |
 //!
-//! Only a poll changes the assignment. So between two polls, a commit belongs to the generation in which its records were returned.
+//! Only a poll changes the assignment. So between two polls, a commit is for partitions that the consumer has owned since
+//! their records were returned.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +22,7 @@ use super::record::ConsumerRecord;
 use super::{fetching, group};
 use crate::assign::Share;
 use crate::background::{Monitor, Service, Waiter, stopped};
-use crate::config::Config;
+use crate::config::{Assignor, Config};
 use crate::error::Error;
 use crate::fetcher::Positions;
 use crate::member::Member;
@@ -30,14 +31,22 @@ pub(super) enum Phase {
     Idle,
     Joining,
     Loading(Share),
-    Loaded(Positions),
+    Loaded(Change),
     Active,
-    Revoking,
+    /// The partitions to remove, and the ones to add afterwards if the consumer keeps its generation.
+    Revoking(Vec<(String, i32)>, Option<Positions>),
+}
+
+/// The difference between a new assignment and the partitions that the consumer has kept.
+#[derive(Default)]
+pub(super) struct Change {
+    pub(super) removed: Vec<(String, i32)>,
+    pub(super) added: Positions,
 }
 
 /// What a poll does next.
 pub(super) enum Step {
-    Call(Event),
+    Call(Event, Vec<(String, i32)>),
     Return(Result<Vec<ConsumerRecord>, Error>),
 }
 
@@ -152,26 +161,52 @@ impl State {
         if let Some(error) = self.error.take().or_else(|| self.heartbeat_error.take()) {
             return Some(Step::Return(Err(error)));
         }
-        let must_join = self.is_rebalancing || self.must_rewind || self.lost.is_some();
+        let must_reload = self.must_rewind || self.lost.is_some();
+        if let Some(added) = self.end_revocation().filter(|_| !must_reload) {
+            // The next rebalance gives the revoked partitions to their new owners.
+            self.is_rebalancing = true;
+            return Some(self.assign(added));
+        }
+        let must_join = self.is_rebalancing || must_reload;
+        let keeps_partitions = self.config.assignor == Assignor::CooperativeSticky && !must_reload;
         match &mut self.phase {
             Phase::Joining => None,
-            Phase::Active if must_join => self.revoke().map(Step::Call),
-            Phase::Active => self.poll_records(deadline, waiter),
+            Phase::Active if !must_join => self.poll_records(deadline, waiter),
             Phase::Loading(_) if !must_join => None,
-            Phase::Loaded(positions) if !must_join => {
-                self.assignment.replace(std::mem::take(positions));
-                self.phase = Phase::Active;
-                Some(Step::Call(Event::Assigned))
+            Phase::Loaded(change) if !must_join => {
+                let Change { removed, added } = std::mem::take(change);
+                if removed.is_empty() {
+                    return Some(self.assign(added));
+                }
+                self.phase = Phase::Revoking(removed.clone(), Some(added));
+                Some(Step::Call(Event::Revoked, removed))
             }
-            Phase::Idle | Phase::Loading(_) | Phase::Loaded(_) | Phase::Revoking => {
-                self.has_lost_offsets |= self.assignment.has_uncommitted();
-                self.assignment.replace(Positions::new());
+            _ if !keeps_partitions && !self.assignment.is_empty() => self.revoke_all(),
+            _ => {
                 (self.phase, self.wants_records) = (Phase::Joining, false);
                 self.joins += 1;
                 waiter.notify();
                 None
             }
         }
+    }
+
+    fn assign(&mut self, added: Positions) -> Step {
+        let partitions = added.keys().cloned().collect();
+        self.assignment.add(added);
+        self.phase = Phase::Active;
+        Step::Call(Event::Assigned, partitions)
+    }
+
+    /// Removes the partitions of a callback that has ended. Returns those that were to follow.
+    fn end_revocation(&mut self) -> Option<Positions> {
+        let Phase::Revoking(partitions, added) = &mut self.phase else {
+            return None;
+        };
+        self.has_lost_offsets |= self.assignment.remove(partitions);
+        let added = added.take();
+        self.phase = Phase::Idle;
+        added
     }
 
     fn poll_records(&mut self, deadline: Duration, waiter: &mut Waiter) -> Option<Step> {
@@ -193,12 +228,12 @@ impl State {
     }
 
     /// Begins to give up the partitions, if the application has any. Returns the callback to run.
-    pub(super) fn revoke(&mut self) -> Option<Event> {
-        if !matches!(self.phase, Phase::Active) {
-            return None;
-        }
-        self.phase = Phase::Revoking;
-        Some(self.lost.map_or(Event::Revoked, |_| Event::Lost))
+    pub(super) fn revoke_all(&mut self) -> Option<Step> {
+        self.end_revocation();
+        let partitions = Some(self.assignment.partitions()).filter(|all| !all.is_empty())?;
+        self.phase = Phase::Revoking(partitions.clone(), None);
+        let event = self.lost.map_or(Event::Revoked, |_| Event::Lost);
+        Some(Step::Call(event, partitions))
     }
 
     pub(super) fn rewind(&mut self) {

@@ -11,7 +11,14 @@ macro_rules! either {
 
 pub(crate) async fn crash_point(name: &str) {
     if highwater_io_sim::is_simulation() {
-        highwater_io_sim::crash_point::reach(name).await;
+        highwater_io_sim::guest::watch(highwater_io_sim::crash_point::reach(name)).await;
+    }
+}
+
+pub(crate) fn spawn_callback(future: impl Future<Output = ()> + Send + 'static) -> task::Handle {
+    match tokio::runtime::Handle::try_current() {
+        Ok(_) => task::Handle::Real(highwater_io_real::task::spawn(future)),
+        Err(_) => task::spawn(future),
     }
 }
 
@@ -27,7 +34,11 @@ pub(crate) mod clock {
     }
 
     pub(crate) async fn sleep(duration: Duration) {
-        either!(clock::sleep(duration).await);
+        if highwater_io_sim::is_simulation() {
+            highwater_io_sim::guest::watch(highwater_io_sim::clock::sleep(duration)).await;
+        } else {
+            highwater_io_real::clock::sleep(duration).await;
+        }
     }
 }
 
@@ -55,7 +66,7 @@ pub(crate) mod task {
 
     pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> Handle {
         if highwater_io_sim::is_simulation() {
-            Handle::Simulated(highwater_io_sim::task::spawn(future))
+            Handle::Simulated(highwater_io_sim::guest::spawn_beside(future))
         } else {
             Handle::Real(highwater_io_real::task::spawn(future))
         }

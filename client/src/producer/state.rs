@@ -85,7 +85,7 @@ impl State {
     pub(super) fn submit(&mut self, topic: String, submission: Submission) {
         self.next_number += 1;
         let topic = self.topics.entry(topic).or_default();
-        topic.submit(submission, self.config.batch_size);
+        topic.submit(submission, &self.config);
     }
 
     /// Ends the linger of all submissions so far. Returns the argument for [`Self::is_flushed`].

@@ -80,24 +80,22 @@ impl Topic {
         }
     }
 
-    pub(super) fn submit(&mut self, submission: Submission, batch_size: usize) {
+    pub(super) fn submit(&mut self, submission: Submission, config: &Config) {
         let needs_count = submission.caller.call != Call::SendBatch;
         match self.count(submission.time) {
             _ if !self.unrouted.is_empty() => self.unrouted.push_back(submission),
             None if needs_count => self.unrouted.push_back(submission),
-            count => self.route(submission, count.unwrap_or(1), batch_size),
+            count => self.route(submission, count.unwrap_or(1), config),
         }
     }
 
-    fn route(&mut self, submission: Submission, count: usize, batch_size: usize) {
+    fn route(&mut self, submission: Submission, count: usize, config: &Config) {
         let key = submission.records.first().and_then(|one| one.key.as_ref());
-        let index = match (submission.partition, key) {
-            (Some(index), _) => index,
-            (None, Some(key)) => partition_of(key, count) as i32,
-            (None, None) => self.sticky_partition(&submission, count, batch_size),
-        };
+        let index = (submission.partition)
+            .or_else(|| config.partitioner.partition(key?, count))
+            .unwrap_or_else(|| self.sticky_partition(&submission, count, config.batch_size));
         let partition = self.partitions.entry(index).or_default();
-        partition.push(submission, batch_size);
+        partition.push(submission, config.batch_size);
     }
 
     /// Stays with a partition while its batch can grow, and then moves to the next one that has a leader (KIP-480).
@@ -129,7 +127,7 @@ impl Topic {
             let _ = reply.send(Ok(count));
         }
         for submission in std::mem::take(&mut self.unrouted) {
-            self.route(submission, count, config.batch_size);
+            self.route(submission, count, config);
         }
         for (index, partition) in &mut self.partitions {
             if partition.oldest().is_none() || self.leaders.contains_key(index) {

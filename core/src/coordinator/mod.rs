@@ -20,6 +20,8 @@ mod streams;
 mod subscriptions;
 mod transactions;
 
+#[doc(hidden)]
+pub use assignor::assign_uniformly;
 pub use classic::Classic;
 pub(crate) use classic::{join_refused, sync_refused};
 pub use consumer::{

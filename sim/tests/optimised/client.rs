@@ -2,6 +2,7 @@
 
 mod cancellation;
 mod consumer;
+mod membership;
 mod producer;
 mod rebalances;
 

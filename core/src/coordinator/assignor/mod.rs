@@ -57,6 +57,31 @@ impl Assignor {
     }
 }
 
+/// Runs the `uniform` assignor for the leader of a classic group. Each member has its topics and its previous partitions.
+pub fn assign_uniformly(
+    partition_counts: Vec<i32>,
+    members: Vec<(BTreeSet<usize>, Vec<Partition>)>,
+) -> Vec<BTreeSet<Partition>> {
+    let mut subscriptions = Vec::new();
+    let members = members.into_iter().map(|(topics, previous)| {
+        let known = subscriptions.iter().position(|other| *other == topics);
+        let subscription = known.unwrap_or_else(|| {
+            subscriptions.push(topics);
+            subscriptions.len() - 1
+        });
+        Candidate {
+            subscription,
+            previous,
+        }
+    });
+    let members = members.collect();
+    uniform::assign(&Event {
+        partition_counts,
+        subscriptions,
+        members,
+    })
+}
+
 impl Event {
     /// Returns, for each topic, the indexes of the subscriptions that contain it.
     fn subscriptions_by_topic(&self) -> Vec<Vec<usize>> {
