@@ -11,8 +11,8 @@ fn main() {
         for line in [
             "highwater-sim needs `--cfg madsim`. Add these two lines to .cargo/config.toml in your project:",
             "    [build]",
-            r#"    rustflags = ["--cfg", "madsim"]"#,
-            "Cargo ignores them if RUSTFLAGS is set, or if a [target] table has rustflags. In that case add the flag there.",
+            r#"    rustflags = ["--cfg", "madsim", "--cfg", "tokio_unstable"]"#,
+            "Cargo ignores them if RUSTFLAGS is set, or if a [target] table has rustflags. In that case add the flags there.",
         ] {
             println!("cargo::error={line}");
         }

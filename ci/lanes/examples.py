@@ -55,7 +55,7 @@ def check_missing_flag(projects: Projects) -> None:
     manifest = projects.orders / "Cargo.toml"
     manifest.write_text(re.sub(r"\[dependencies\].*?\[dev-dependencies\]", "[dependencies]", manifest.read_text(), flags=re.S))
     output = projects.cargo("check", "--package", "orders", check=False)
-    if 'rustflags = ["--cfg", "madsim"]' not in output:
+    if 'rustflags = ["--cfg", "madsim", "--cfg", "tokio_unstable"]' not in output:
         raise Failed(f"without .cargo/config.toml the build must fail and say what to add, but it printed:\n{output}")
 
 
@@ -71,6 +71,7 @@ def check(projects: Projects) -> Figures:
     documented = add_documented_tests(ROOT, "highwater_sim", projects.orders)
     shutil.copy(TESTS / "hostile_text.rs", projects.orders / "tests")
     shutil.copy(ROOT / "ci" / "system" / "dependent" / "lean.rs", projects.orders / "tests")
+    shutil.copy(ROOT / "ci" / "system" / "dependent" / "select.rs", projects.orders / "tests")
     output = projects.cargo("test", *SIMULATED_PACKAGES)
     for test in (*documented, "no_event_is_lost"):
         if f"{test} ... ok" not in output:

@@ -47,8 +47,6 @@ def simulated_workspace(examples: pathlib.Path, directory: pathlib.Path) -> dict
     for name in SIMULATED_EXAMPLES:
         manifest = copy(examples / name, directory / name) / "Cargo.toml"
         manifest.write_text(manifest.read_text().partition("[workspace]")[0])
-    if len({(directory / name / ".cargo" / "config.toml").read_text() for name in SIMULATED_EXAMPLES}) > 1:
-        raise Failed("the examples must have the same .cargo/config.toml")
     shutil.copytree(directory / "orders" / ".cargo", directory / ".cargo")
     (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {SIMULATED_EXAMPLES}\n')
     sh([directory / "rskafka" / "vendor.sh"], quiet=True)

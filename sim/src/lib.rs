@@ -36,11 +36,11 @@
 //!     });
 //! ```
 //!
-//! The simulator is built on madsim, which needs this in the project's `.cargo/config.toml`:
+//! The simulator is built on madsim, and seeds tokio's `select!`. That needs these flags in the project's `.cargo/config.toml`:
 //!
 //! ```toml
 //! [build]
-//! rustflags = ["--cfg", "madsim"]
+//! rustflags = ["--cfg", "madsim", "--cfg", "tokio_unstable"]
 //! ```
 //!
 //! An application's tests rarely need the two default features. `tls` adds TLS and OAUTHBEARER. `workloads` adds the workloads and
@@ -113,7 +113,7 @@ pub use highwater::Settings;
 pub use highwater_client::{ConsumerRecord, crash_point, sleep};
 pub use library::cluster::{Cluster, ClusterBuilder, Target};
 pub use library::delivery::{Delivery, Guarantee};
-pub use library::effects::{Effects, Remote, RemoteError, Store};
+pub use library::effects::{Effects, Remote, RemoteError, RemoteErrorKind, Store};
 pub use library::random::Fault;
 pub use library::replay::{Failure, Report};
 pub use library::simulation::Simulation;
@@ -170,5 +170,5 @@ pub fn mark(text: impl std::fmt::Display) {
 /// Outside a simulation.
 pub async fn terminated() {
     cluster::observer::handle_sigterm();
-    highwater_io_sim::process::terminated().await;
+    highwater_io_sim::guest::watch(highwater_io_sim::process::terminated()).await;
 }

@@ -1,6 +1,7 @@
 //! The application under test, as its requests show it, and the faults that wait for it.
 
 mod instance;
+mod steps;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -16,6 +17,8 @@ use highwater_core::Offset;
 
 pub(crate) use instance::Instance;
 use instance::Run;
+pub use steps::Passage;
+use steps::Scope;
 
 use crate::episode::{Episode, Operation, Timing};
 use crate::lint::{Lint, Warning};
@@ -98,6 +101,8 @@ pub struct Application {
     next_ticket: u64,
     armed: BTreeMap<Ticket, Armed>,
     struck: BTreeMap<Ticket, Episode>,
+    /// By the instance that each has struck first.
+    pub(crate) shared_outages: BTreeMap<usize, Scope>,
 }
 
 impl fmt::Debug for Application {
@@ -130,6 +135,7 @@ impl Application {
             next_ticket: 0,
             armed: BTreeMap::new(),
             struck: BTreeMap::new(),
+            shared_outages: BTreeMap::new(),
         }
     }
 
@@ -218,13 +224,6 @@ impl Application {
     pub fn disarm(&mut self, ticket: Ticket) -> Option<Episode> {
         self.armed.remove(&ticket);
         self.struck.remove(&ticket)
-    }
-
-    /// Records that an instance has reached a point that is no Kafka request. Returns true if a fault has struck. The instance must
-    /// then wait for [`Operation::Release`] or [`Operation::Reset`].
-    pub fn reach(&mut self, instance: usize, point: &Point, side: Side) -> bool {
-        self.instances[instance].points.insert(point.clone());
-        self.strike(instance, point, side, |_, _| true).is_some()
     }
 
     /// Begins the episode of the first armed fault that matches, and returns its action and its topic.

@@ -31,7 +31,7 @@ const WORK_LIMITS: [Duration; 3] = [
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Timing {
-    /// How long a response is delayed, or writes are stalled.
+    /// How long a response is delayed, writes are stalled, or a shared outage lasts.
     pub delay: Duration,
     /// The limit for another instance to take over.
     pub takeover: Duration,
@@ -200,6 +200,10 @@ impl Episode {
                     }
                     None => vec![Operation::Reset],
                 },
+                Step::EndSharedOutage => {
+                    application.shared_outages.remove(&self.instance);
+                    Vec::new()
+                }
                 Step::ExpireTransactions => application.expire_transactions(self.instance),
                 Step::ExpireSessions => {
                     let mut operations = application.expire_sessions(self.instance);

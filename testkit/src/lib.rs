@@ -25,7 +25,7 @@ mod usage;
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{RngCore, SeedableRng};
 
-pub use application::{Application, Counts, Forward, Target, Ticket};
+pub use application::{Application, Counts, Forward, Passage, Target, Ticket};
 pub use episode::{Episode, Operation, Timing};
 pub use lint::Warning;
 pub use schedule::{Action, Aim, Point, PointKind, Schedule, Side};

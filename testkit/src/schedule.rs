@@ -1,6 +1,6 @@
 //! Which faults an application gets, and in which order.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
@@ -33,6 +33,8 @@ pub enum PointKind {
     Store,
     /// A call of a remote service.
     Remote,
+    /// An operation on a durable store that can return an error.
+    FallibleStore,
 }
 
 /// A step of the application, at which a fault can be aimed.
@@ -43,6 +45,8 @@ pub struct Point {
     pub kind: PointKind,
     /// The API, or the user's name for the step.
     pub name: String,
+    /// The store or the remote service that the step uses. It is empty for other steps.
+    pub service: String,
 }
 
 impl Point {
@@ -51,6 +55,16 @@ impl Point {
         Self {
             kind,
             name: name.to_owned(),
+            service: String::new(),
+        }
+    }
+
+    /// Returns a step at a store or a remote service. `step` may be empty.
+    pub fn at_service(kind: PointKind, service: &str, step: &str) -> Self {
+        Self {
+            kind,
+            name: format!("{service} {step}").trim_end().to_owned(),
+            service: service.to_owned(),
         }
     }
 }
@@ -97,10 +111,15 @@ pub enum Action {
     IsolatedError,
     /// Rejects the instance's writes to one topic in that way, until it commits past the record, exits, or 15 s have passed.
     Outage,
-    /// Holds back the writes on one connection, and kills the instance if it commits past one of them. Its other workers go on meanwhile.
+    /// Holds back one step, or the writes on one connection, and kills the instance if it commits past that work. Its other workers go on
+    /// meanwhile.
     StallOneWrite,
     /// Lets a commit pass that covers a record which has not been sent, and kills the instance before that write reaches a broker.
     KillAtEarlyCommit,
+    /// Rejects one step of every instance, or their writes to one topic, for [`Timing::delay`](crate::Timing::delay). It outlasts restarts.
+    StepOutage,
+    /// Does the same to every step at a store or a remote service.
+    ServiceOutage,
 }
 
 /// A fault, and the step at which it strikes.
@@ -162,6 +181,16 @@ impl Aim {
             ),
             Action::Outage => format!(
                 "reject the writes of {instance} to a topic, until it commits, exits or has waited {OUTAGE:?}"
+            ),
+            Action::StepOutage if self.point.service.is_empty() => {
+                "reject the writes of every instance to a topic".to_owned()
+            }
+            Action::StepOutage => format!("reject {name} for every instance"),
+            Action::ServiceOutage => {
+                format!("make {} unavailable for every instance", self.point.service)
+            }
+            Action::StallOneWrite if name != "Produce" => format!(
+                "stall one task of {instance} {when}, and kill the process if it commits past that record"
             ),
             Action::StallOneWrite => {
                 format!("stall one write of {instance}, and kill it if it commits past that record")
@@ -242,7 +271,7 @@ fn faults(kind: PointKind) -> &'static [(Action, Side, u8)] {
         ],
         PointKind::OtherRequest => &[(LoseResponse, After, REST)],
         PointKind::Mark => &[(Kill, Before, FIRST), (Pause, Before, FIRST)],
-        PointKind::Store => &[
+        PointKind::Store | PointKind::FallibleStore => &[
             (Kill, Before, FIRST),
             (Kill, After, FIRST),
             (Pause, Before, FIRST),
@@ -289,6 +318,22 @@ fn loss_faults(kind: PointKind) -> &'static [(Action, Side, u8)] {
         PointKind::Commit | PointKind::Acknowledge => {
             &[(Action::KillAtEarlyCommit, Side::Before, FIRST); 3]
         }
+        PointKind::Mark => &[(Action::StallOneWrite, Side::Before, FIRST)],
+        PointKind::Store => &[
+            (Action::StallOneWrite, Side::Before, FIRST),
+            (Action::DelayResponse, Side::After, THIRD),
+        ],
+        PointKind::FallibleStore => &[
+            (Action::StallOneWrite, Side::Before, FIRST),
+            (Action::LoseResponse, Side::After, FIRST),
+            (Action::IsolatedError, Side::Before, SECOND),
+            (Action::DelayResponse, Side::After, THIRD),
+        ],
+        PointKind::Remote => &[
+            (Action::StallOneWrite, Side::Before, FIRST),
+            (Action::IsolatedError, Side::Before, SECOND),
+            (Action::RetriableError, Side::Before, SECOND),
+        ],
         _ => &[],
     }
 }
@@ -345,7 +390,11 @@ impl Schedule {
         let writes = points.iter().any(|point| {
             matches!(
                 point.kind,
-                PointKind::Write | PointKind::UnsafeWrite | PointKind::Store | PointKind::Remote
+                PointKind::Write
+                    | PointKind::UnsafeWrite
+                    | PointKind::Store
+                    | PointKind::FallibleStore
+                    | PointKind::Remote
             )
         });
         let mut aims = Vec::new();
@@ -400,6 +449,39 @@ impl Schedule {
                 self.number(aim),
             )
         });
+        aims
+    }
+
+    /// Returns the outages that every instance shares. They take too long for a test in real time.
+    pub fn shared_outages(points: &BTreeSet<Point>) -> Vec<Aim> {
+        let can_fail = |point: &&Point| {
+            matches!(
+                point.kind,
+                PointKind::Write
+                    | PointKind::UnsafeWrite
+                    | PointKind::FallibleStore
+                    | PointKind::Remote
+            )
+        };
+        let (mut aims, mut steps_by_service) = (Vec::new(), BTreeMap::new());
+        for point in points.iter().filter(can_fail) {
+            let steps = steps_by_service.entry(&point.service).or_insert(0);
+            *steps += 1;
+            // The outage of a service with one step would be the same fault again.
+            let whole = (*steps == 2 && !point.service.is_empty()).then_some(Action::ServiceOutage);
+            aims.extend(
+                [Action::StepOutage]
+                    .into_iter()
+                    .chain(whole)
+                    .map(|action| Aim {
+                        point: point.clone(),
+                        side: Side::Before,
+                        action,
+                        priority: FIRST,
+                        number: 0,
+                    }),
+            );
+        }
         aims
     }
 

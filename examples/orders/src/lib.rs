@@ -1,6 +1,6 @@
 //! A billing service in three versions. Each reads `orders`, and writes one invoice for each order to `invoices`.
 //!
-//! [`payments`] charges a card for each order, which is an effect outside Kafka.
+//! [`payments`] is a second service, with concurrent tasks and effects outside Kafka.
 
 pub mod payments;
 

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use highwater_sim::{Cluster, Fault, Guarantee, Remote, Simulation};
-use orders::payments::{Cards, charge_orders};
+use highwater_sim::{Cluster, Fault, Simulation};
 
 fn simulation() -> Simulation {
     Simulation::new()
@@ -47,35 +46,4 @@ fn a_transaction_bills_each_order_exactly_once() {
         order(&cluster);
         cluster.assert_exactly_once("orders", "invoices").await;
     });
-}
-
-struct FakeCards(Remote);
-
-impl Cards for FakeCards {
-    async fn charge(&self, order: &str, idempotency_key: Option<&str>) -> bool {
-        self.0.call(order.to_owned(), idempotency_key).await.is_ok()
-    }
-}
-
-async fn charge_and_check(cluster: Cluster, uses_keys: bool) {
-    let cards = Remote::new("cards");
-    let charges = cards.effects();
-    cluster.spawn("payments", move |servers| {
-        charge_orders(servers, FakeCards(cards.clone()), uses_keys)
-    });
-    order(&cluster);
-    cluster
-        .assert_effects(Guarantee::ExactlyOnce, "orders", charges)
-        .await;
-}
-
-#[test]
-#[should_panic(expected = "exactly-once (duplicated records)")]
-fn without_an_idempotency_key_a_card_is_charged_twice() {
-    simulation().run(async |cluster| charge_and_check(cluster, false).await);
-}
-
-#[test]
-fn with_an_idempotency_key_each_card_is_charged_once() {
-    simulation().run(async |cluster| charge_and_check(cluster, true).await);
 }

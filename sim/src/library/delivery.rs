@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -218,6 +219,15 @@ impl Cluster {
     /// # Panics
     /// If a topic cannot be read.
     pub async fn assert_delivery(&self, delivery: Delivery) {
+        self.boxed_check(delivery).await;
+    }
+
+    /// A crate compiles each future that it awaits, unless that is behind a `dyn`. This one includes much of the client.
+    fn boxed_check(&self, delivery: Delivery) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(self.check_delivery(delivery))
+    }
+
+    async fn check_delivery(&self, delivery: Delivery) {
         let has_topic = delivery.effects.is_none();
         assert!(
             !has_topic || delivery.input != delivery.output,

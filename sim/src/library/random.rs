@@ -9,6 +9,7 @@ use highwater_io_sim::{clock, fault};
 use madsim::task::NodeId;
 use serde::{Deserialize, Serialize};
 
+use crate::library::aimed::Family;
 use crate::library::cluster::{Cluster, Machine, lock, set_full};
 use crate::library::{aimed, draw, timeline};
 
@@ -36,7 +37,7 @@ pub enum Fault {
     /// The connections of a process are reset, so that requests and responses in flight are lost.
     ConnectionReset,
     /// Faults that are aimed at the steps of the application's processes, and taken in turn: kills, pauses and SIGTERM just before
-    /// and after each request and [crash point](crate::crash_point), lost and delayed responses, error codes, and aborted records in a
+    /// and after each request and [crash point](crate::crash_point), lost and delayed responses, error codes, outages, and aborted records in a
     /// [feed](crate::Cluster::feed). One that begins within the period can last for minutes, to outlast the client's timeouts.
     Aimed,
 }
@@ -82,6 +83,8 @@ pub(crate) struct Step {
     /// The position of an aimed fault in its process's schedule.
     #[serde(default)]
     turn: u32,
+    #[serde(default)]
+    family: Family,
     /// True if the fault is skipped where an aimed fault could strike. It is for tests whose clients are not in processes, or use TLS.
     #[serde(default)]
     is_fallback: bool,
@@ -96,6 +99,13 @@ const AIMED_GAPS_MS: [u64; 2] = [1_000, 2_000];
 /// The delays of aimed faults. The long ones outlast the client's default request timeout and its retry timeout.
 const DELAYS_MS: [u32; 4] = [4_000, 12_000, 40_000, 130_000];
 const LONG_DELAY_WINDOW: Duration = Duration::from_secs(10);
+
+/// A process whose backoff doubles without a limit resumes as long after an outage as that has lasted. So the longest must stay below
+/// the time for which an assertion waits.
+const OUTAGES_MS: [u32; 3] = [20_000, 35_000, 60_000];
+
+/// An outage is due this long before the period ends, so that it can wait for the fault before it.
+const OUTAGE_LEAD_MS: u64 = 7_000;
 
 /// Draws the faults of a seed. If both aimed and other kinds are wanted, most seeds get only one of the two, because a broken cluster
 /// keeps the application from reaching its steps.
@@ -112,6 +122,9 @@ pub(crate) fn draw_steps(seed: u64, kinds: &[Fault], period: Duration) -> Vec<St
             .iter_mut()
             .for_each(|step| step.is_fallback = seed % 4 != 3);
         steps.extend(draw_aimed(seed, period));
+        // The number of earlier seeds with aimed faults.
+        let earlier = (seed - if timed.is_empty() { 0 } else { seed / 4 }).saturating_sub(1);
+        steps.extend(draw_families((earlier % (1 << 16)) as u32, period));
         steps.sort_by_key(|step| step.at_ms);
     }
     steps
@@ -135,8 +148,38 @@ fn draw_aimed(seed: u64, period: Duration) -> Vec<Step> {
             turn: first_turn
                 + number / u32::from(AIMED_TARGETS)
                 + number % u32::from(AIMED_TARGETS) * 7,
+            family: Family::Process,
             is_fallback: false,
         })
+    });
+    steps.collect()
+}
+
+/// Draws two faults of [`Family::Work`] and an outage for each group. `earlier` seeds have taken the turns before these.
+fn draw_families(earlier: u32, period: Duration) -> Vec<Step> {
+    let period = period.as_millis() as u64;
+    let faults = [
+        (Family::Work, 2 * earlier, period / 5),
+        (Family::Work, 2 * earlier + 1, period * 2 / 5),
+        (
+            Family::Outage,
+            earlier,
+            period - OUTAGE_LEAD_MS.min(period / 2),
+        ),
+    ];
+    let steps = faults.into_iter().map(|(family, turn, at)| Step {
+        at_ms: at as u32,
+        duration_ms: if family == Family::Outage {
+            draw::pick(&OUTAGES_MS)
+        } else {
+            DELAYS_MS[0]
+        },
+        fault: Fault::Aimed,
+        target: 0,
+        seed: draw::below(1 << 32) as u32,
+        turn,
+        family,
+        is_fallback: false,
     });
     steps.collect()
 }
@@ -165,6 +208,7 @@ fn draw_timed(kinds: &[Fault], period: Duration) -> Vec<Step> {
             target: draw::below(1 << 16) as u16,
             seed: draw::below(1 << 32) as u32,
             turn: 0,
+            family: Family::Process,
             is_fallback: false,
         });
     }
@@ -183,17 +227,35 @@ pub(crate) fn inject(cluster: &Cluster, steps: &[Step], period: Duration) {
     cluster.shared.test_machine.spawn(async move {
         for step in steps {
             clock::sleep_until(start + Duration::from_millis(step.at_ms.into())).await;
-            let (cluster, busy) = (injected.clone(), Arc::clone(&busy));
-            injected.shared.test_machine.spawn(async move {
-                Stream::new(step.seed.into(), 0)
-                    .run(step.run(&cluster, &busy))
-                    .await;
-            });
+            for step in step.for_each_target(&injected) {
+                let (cluster, busy) = (injected.clone(), Arc::clone(&busy));
+                injected.shared.test_machine.spawn(async move {
+                    Stream::new(step.seed.into(), 0)
+                        .run(step.run(&cluster, &busy))
+                        .await;
+                });
+            }
         }
     });
 }
 
 impl Step {
+    /// A step of [`Family::Work`] or [`Family::Outage`] is for one process of each group.
+    fn for_each_target(self, cluster: &Cluster) -> Vec<Self> {
+        if self.family == Family::Process {
+            return vec![self];
+        }
+        let observer = lock(&cluster.shared.observer);
+        let targets =
+            (0..observer.instances.len()).filter(|index| observer.represents_group(*index));
+        targets
+            .map(|index| Self {
+                target: index as u16,
+                ..self
+            })
+            .collect()
+    }
+
     /// Injects the fault and undoes it. Skips it if the target is down, or `busy` with another fault.
     async fn run(&self, cluster: &Cluster, busy: &Mutex<BTreeSet<NodeId>>) {
         if self.fault == Fault::Aimed {
@@ -239,20 +301,25 @@ impl Step {
             return;
         };
         let queue = lock(&cluster.shared.observer).queue(index);
-        let _turn = queue.lock().await;
+        let _entered = match self.family {
+            Family::Process => Some(queue.entrance.lock().await),
+            _ => None,
+        };
+        let _turn = queue.turn.lock().await;
         let end = *lock(&cluster.shared.faults_end);
         while clock::mono() < end {
             if !target.is_down() && lock(busy).insert(target.first_id()) {
                 // A long delay comes only towards the end, because no other fault can follow it.
-                let delay = if clock::mono() + LONG_DELAY_WINDOW < end {
-                    DELAYS_MS[0]
-                } else {
-                    self.duration_ms
-                };
+                let delay =
+                    if self.family == Family::Process && clock::mono() + LONG_DELAY_WINDOW < end {
+                        DELAYS_MS[0]
+                    } else {
+                        self.duration_ms
+                    };
                 aimed::run(
                     cluster,
                     index,
-                    self.turn,
+                    (self.family, self.turn),
                     Duration::from_millis(delay.into()),
                 )
                 .await;

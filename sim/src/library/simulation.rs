@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 use std::path::Path;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use highwater::Settings;
-use highwater_io_sim::clock;
 use highwater_io_sim::entropy::Stream;
+use highwater_io_sim::{clock, guest};
 
 use crate::library::cluster::{Cluster, ClusterBuilder, lock};
 use crate::library::random::{self, Fault, Step};
@@ -23,6 +24,9 @@ use crate::library::timeline;
 const FAULT_STREAM: u64 = 1 << 62;
 
 const MAX_TIME_LIMIT: Duration = Duration::from_secs(30 * 24 * 3600);
+
+/// A test's body. With its type erased, an edit of the test does not compile the runner again.
+type Body = Arc<dyn Fn(Cluster) -> Pin<Box<dyn Future<Output = ()>>> + Send + Sync>;
 
 /// A test that runs once for each seed, against a new cluster in virtual time.
 ///
@@ -187,9 +191,18 @@ impl Simulation {
     /// If the simulation's own settings or environment variables are invalid.
     #[track_caller]
     pub fn try_run(
-        mut self,
+        self,
         body: impl AsyncFn(Cluster) + Send + Sync + 'static,
     ) -> Result<(), Box<Report>> {
+        let body = Arc::new(body);
+        self.run_seeds(Arc::new(move |cluster| {
+            let body = Arc::clone(&body);
+            Box::pin(async move { body(cluster).await })
+        }))
+    }
+
+    #[track_caller]
+    fn run_seeds(mut self, body: Body) -> Result<(), Box<Report>> {
         assert!(
             !highwater_io_sim::is_simulation(),
             "simulations cannot be nested: call `run` from a plain #[test] function"
@@ -204,7 +217,7 @@ impl Simulation {
         self.cluster.settings(1);
         let test = std::thread::current().name().unwrap_or("main").to_owned();
         let (seeds, replayed) = (self.chosen_seeds(), replayed_script(&test));
-        let (simulation, body) = (Arc::new(self), Arc::new(body));
+        let simulation = Arc::new(self);
         let run = |script: &Script<Step>, recording| -> Outcome<Summary> {
             let (simulation, body, steps) = (
                 Arc::clone(&simulation),
@@ -283,18 +296,14 @@ impl Simulation {
     }
 
     /// Returns what the run has exercised, and the failure.
-    async fn run_once(
-        self: Arc<Self>,
-        steps: &[Step],
-        body: Arc<impl AsyncFn(Cluster) + Send + Sync + 'static>,
-    ) -> (Summary, Option<Failure>) {
+    async fn run_once(self: Arc<Self>, steps: &[Step], body: Body) -> (Summary, Option<Failure>) {
         highwater::observe(timeline::on_node_event);
         let cluster = self.cluster.start();
         let (limit, steps, tested) = (self.time_limit, steps.to_vec(), cluster.clone());
         let test = cluster.shared.test_machine.spawn(async move {
             // The body's future need not be `Send`.
             madsim::task::spawn_local(async move {
-                catch_panic(self.run_body(&tested, &steps, &*body)).await?
+                guest::run(catch_panic(self.run_body(&tested, &steps, &body))).await?
             })
             .await
         });
@@ -314,7 +323,7 @@ impl Simulation {
         &self,
         cluster: &Cluster,
         steps: &[Step],
-        body: &impl AsyncFn(Cluster),
+        body: &Body,
     ) -> Result<(), Failure> {
         cluster.ready().await;
         for (name, partitions) in &self.topics {

@@ -9,6 +9,7 @@ extern crate self as orders;
 mod client;
 #[path = "../command/mod.rs"]
 mod command;
+mod effects;
 mod library;
 mod membership;
 #[path = "../scenarios/roles/mod.rs"]
@@ -16,6 +17,7 @@ mod roles;
 mod scale;
 mod seeds;
 mod shop;
+mod tokio_guest;
 mod twice;
 mod twins;
 
@@ -23,6 +25,8 @@ mod twins;
 // which compiles the broker again and takes too long for every push.
 #[path = "../../../examples/orders/tests/billing.rs"]
 mod billing;
+#[path = "../../../examples/orders/tests/payments.rs"]
+mod payment_service;
 #[path = "../../../examples/orders/src/lib.rs"]
 mod service;
 

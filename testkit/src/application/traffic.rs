@@ -6,7 +6,7 @@ use bytes::Bytes;
 use highwater_core::ErrorCode;
 
 use super::instance::point_of;
-use super::{Application, Forward};
+use super::{Application, Forward, Scope};
 use crate::schedule::{Action, Point, PointKind, Side};
 use crate::story::Actor;
 use crate::traffic::{
@@ -98,17 +98,23 @@ impl Application {
         let struck = self.strike(index, point, Side::Before, |action, _| {
             applies_to(action, request) && (is_early || action != Action::KillAtEarlyCommit)
         });
-        let run = self.instances[index].run.as_mut()?;
         let mut topics = request.writes.iter().map(|batch| &batch.partition.0);
         match struck {
             Some((Action::Outage, topic)) => {
-                run.outage = topic.or_else(|| topics.clone().next().cloned())
+                self.instances[index].run.as_mut()?.outage =
+                    topic.or_else(|| topics.clone().next().cloned());
+            }
+            Some((Action::StepOutage, _)) => {
+                self.shared_outages
+                    .insert(index, Scope::Topic(topics.clone().next()?.clone()));
             }
             Some(other) => return Some(other),
             None => {}
         }
+        let own = self.instances[index].run.as_ref()?.outage.clone();
         let topic = topics.find(|topic| {
-            run.outage.as_ref() == Some(topic) && applies_to(Action::Outage, request)
+            applies_to(Action::Outage, request)
+                && (own.as_ref() == Some(topic) || self.is_out(&Scope::Topic((*topic).clone())))
         })?;
         Some((Action::Outage, Some(topic.clone())))
     }
@@ -264,7 +270,9 @@ fn applies_to(action: Action, request: &Request) -> bool {
         && request.writes.iter().any(|batch| batch.sequence == Some(0));
     match action {
         Action::RetriableError => request.acks != Some(0) && !is_first_batch,
-        Action::FatalError | Action::IsolatedError | Action::Outage => request.acks != Some(0),
+        Action::FatalError | Action::IsolatedError | Action::Outage | Action::StepOutage => {
+            request.acks != Some(0)
+        }
         _ => true,
     }
 }

@@ -62,6 +62,7 @@ pub(super) enum Step {
     RestartIfMet,
     /// Lets the held messages pass, and stops stalling or rejecting writes.
     Release,
+    EndSharedOutage,
     ExpireSessions,
     ExpireTransactions,
 }
@@ -125,6 +126,9 @@ pub(super) fn course(
                 .into_iter()
                 .chain(aftermath),
         ),
+        Action::StepOutage | Action::ServiceOutage => {
+            steps.extend([Do(Sleep(timing.delay)), Step::EndSharedOutage])
+        }
         Action::Pause => {
             steps.extend([Do(Pause), Step::ExpireSessions]);
             // Some zombies wake while their successor works on the same records. Others wake when it has gone on to new ones, so that

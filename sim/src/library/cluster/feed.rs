@@ -35,6 +35,15 @@ impl Cluster {
         interval: Duration,
         records: impl IntoIterator<Item = (K, V)>,
     ) {
+        let records = records
+            .into_iter()
+            .map(|(key, value)| (key.into(), value.into()));
+        self.feed_bytes(topic, interval, records.collect());
+    }
+
+    /// Not generic, so that a test's crate does not compile it.
+    #[track_caller]
+    fn feed_bytes(&self, topic: &str, interval: Duration, records: Vec<(Bytes, Bytes)>) {
         self.check_running();
         let (mut due, is_aiming) = (clock::mono(), lock(&self.shared.observer).is_aiming);
         let planned = records
@@ -43,8 +52,8 @@ impl Cluster {
             .map(|(number, (key, value))| {
                 due = due.saturating_add(interval);
                 let record = Record {
-                    key: Some(key.into()),
-                    value: Some(value.into()),
+                    key: Some(key),
+                    value: Some(value),
                     ..Record::default()
                 };
                 (record, due, is_aiming && number % ABORT_INTERVAL == 2)

@@ -9,7 +9,7 @@ use bytes::{Bytes, BytesMut};
 use highwater_io_sim::net::{self, Filter, Link};
 use highwater_io_sim::{clock, crash_point};
 use highwater_testkit::{
-    Application, Conversation, Direction, Operation, Point, PointKind, Side, Ticket,
+    Application, Conversation, Direction, Operation, Passage, Point, PointKind, Side, Ticket,
 };
 use madsim::task::NodeId;
 use tokio::sync::oneshot;
@@ -31,7 +31,14 @@ pub(crate) struct Observer {
     /// The number of aimed faults that have struck.
     pub(crate) struck: u64,
     /// The queues of aimed faults, by the first process of each group.
-    queues: BTreeMap<usize, Arc<tokio::sync::Mutex<()>>>,
+    queues: BTreeMap<usize, Arc<Queue>>,
+}
+
+/// Lets aimed faults take turns. Most wait at `entrance` first, so one that skips it is next.
+#[derive(Default, Debug)]
+pub(crate) struct Queue {
+    pub(crate) entrance: tokio::sync::Mutex<()>,
+    pub(crate) turn: tokio::sync::Mutex<()>,
 }
 
 /// The simulator's side of a process.
@@ -94,12 +101,20 @@ impl Observer {
 
     /// Returns the queue for the aimed faults of a process. The members of a group share one, because a fault in a second member would
     /// keep it from taking over, or cause a redelivery that hides a loss.
-    pub(crate) fn queue(&mut self, index: usize) -> Arc<tokio::sync::Mutex<()>> {
+    pub(crate) fn queue(&mut self, index: usize) -> Arc<Queue> {
         Arc::clone(
             self.queues
                 .entry(self.application.first_peer(index))
                 .or_default(),
         )
+    }
+
+    /// Returns true if no other member of a process's group has shown more steps. A member may have no partitions.
+    pub(crate) fn represents_group(&self, index: usize) -> bool {
+        let application = &self.application;
+        let peers = (0..self.instances.len())
+            .filter(|other| application.first_peer(*other) == application.first_peer(index));
+        peers.max_by_key(|peer| application.points(Some(*peer)).len()) == Some(index)
     }
 
     pub(crate) fn release(&mut self, index: usize) {
@@ -152,7 +167,7 @@ pub(super) fn install(shared: &Arc<Shared>) {
         let (shared, index) = caller().filter(|_| server.port() == CLIENT_PORT)?;
         Some(filter(&shared, index, link))
     });
-    crash_point::set_hook(|name| reach(PointKind::Mark, name, Side::Before));
+    crash_point::set_hook(|name| reach(&Point::new(PointKind::Mark, name), Side::Before).1);
 }
 
 /// Returns the cluster and the process that the current task belongs to.
@@ -186,20 +201,25 @@ fn filter(shared: &Arc<Shared>, index: usize, link: Link) -> Box<dyn Filter> {
     })
 }
 
-/// Reports a step of the calling process. If a fault strikes, returns what the step must wait for.
-pub(crate) fn reach(kind: PointKind, name: &str, side: Side) -> Option<oneshot::Receiver<()>> {
-    let (shared, index) = caller()?;
+/// Reports a step of the calling process. If the step is held, also returns what it must wait for.
+pub(crate) fn reach(point: &Point, side: Side) -> (Passage, Option<oneshot::Receiver<()>>) {
+    let Some((shared, index)) = caller() else {
+        return (Passage::Free, None);
+    };
     let mut observer = lock(&shared.observer);
-    if !observer
-        .application
-        .reach(index, &Point::new(kind, name), side)
-    {
-        return None;
-    }
-    let (sender, receiver) = oneshot::channel();
-    observer.instances[index].held_steps.push(sender);
+    let passage = observer.application.reach(index, point, side);
+    let gate = (passage == Passage::Held).then(|| {
+        let (sender, receiver) = oneshot::channel();
+        observer.instances[index].held_steps.push(sender);
+        receiver
+    });
     observer.settle(index);
-    Some(receiver)
+    (passage, gate)
+}
+
+/// Returns true if aimed faults may strike the calling process.
+pub(crate) fn is_caller_aimed_at() -> bool {
+    caller().is_some_and(|(shared, _)| lock(&shared.observer).is_aiming)
 }
 
 /// Returns true if the calling process is cut off from the network.

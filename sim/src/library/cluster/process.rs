@@ -2,10 +2,11 @@
 
 use std::fmt::{self, Display};
 use std::net::{IpAddr, Ipv6Addr};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
-use highwater_io_sim::{clock, fault};
+use highwater_io_sim::{clock, fault, guest};
 use madsim::net::NetSim;
 use madsim::runtime::Handle;
 use madsim::task::NodeId;
@@ -19,6 +20,9 @@ const MAX_PROCESSES: usize = 1_000;
 
 /// How long a process that returned an error stays down.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
+
+/// A process's main function. With its type erased, an edit of the application does not compile the code that runs it again.
+type Main = Arc<dyn Fn(String) -> Pin<Box<dyn Future<Output = Result<(), String>>>> + Send + Sync>;
 
 /// The life of an application's process.
 ///
@@ -103,7 +107,8 @@ impl Process {
 }
 
 impl Cluster {
-    /// Starts a process of the application on a machine of its own. `main` receives the bootstrap servers.
+    /// Starts a process of the application on a machine of its own. `main` receives the bootstrap servers, and runs on its own tokio
+    /// runtime, which has tasks and timers but no I/O.
     ///
     /// A crash stops the future and every task that it spawned, without running any destructor, and a restart calls `main` again. If
     /// `main` returns an error, the process is restarted after a second, as systemd or Kubernetes would do. If it panics, the seed
@@ -134,6 +139,17 @@ impl Cluster {
         F: Future<Output = Result<(), E>> + 'static,
         E: Display,
     {
+        self.spawn_main(
+            name,
+            Arc::new(move |servers| {
+                let main = main(servers);
+                Box::pin(async move { main.await.map_err(|error| error.to_string()) })
+            }),
+        );
+    }
+
+    #[track_caller]
+    fn spawn_main(&self, name: &str, main: Main) {
         let is_taken = self.machines().iter().any(|machine| machine.name == name);
         assert!(
             !is_taken,
@@ -146,20 +162,18 @@ impl Cluster {
         );
         let ip = IpAddr::from([10, 2, (index / 250) as u8, (index % 250) as u8 + 1]);
         // The runtime owns this closure and the cluster refers to the runtime, so a strong reference would leak both.
-        let (main, nodes, shared) = (
-            Arc::new(main),
-            self.nodes.clone(),
-            Arc::downgrade(&self.shared),
-        );
+        let (nodes, shared) = (self.nodes.clone(), Arc::downgrade(&self.shared));
         let run = Arc::new(move |state: SharedState| {
             let (main, nodes, shared) = (Arc::clone(&main), nodes.clone(), shared.upgrade());
             async move {
                 let Some(shared) = shared else { return };
                 let cluster = Self { nodes, shared };
-                match catch_panic(async { main(cluster.bootstrap_servers()).await }).await {
-                    Ok(result) => {
-                        cluster.on_exit(index, &state, result.map_err(|error| error.to_string()))
-                    }
+                match guest::run(catch_panic(async {
+                    main(cluster.bootstrap_servers()).await
+                }))
+                .await
+                {
+                    Ok(result) => cluster.on_exit(index, &state, result),
                     Err(failure) => cluster.fail(failure),
                 }
             }

@@ -30,6 +30,27 @@ const TIMEOUT_SECONDS: u64 = 300;
 /// The index of madsim's own generator among a seed's streams. The machines' streams count from 0.
 const SCHEDULER_STREAM: u64 = 1 << 63;
 
+const NO_THREADS: &str = "a simulated process has no threads, so `spawn_blocking`, `tokio::fs` and DNS fail too: use `tokio::spawn`, and a \
+                          highwater_sim::Store or Remote in place of I/O";
+
+/// Parts of the panics that real I/O causes, and what to use instead.
+const UNSIMULATED: [(&str, &str); 5] = [
+    (
+        "IO is disabled",
+        "a simulated process has no real sockets: put this call behind a trait, and use a highwater_sim::Store or Remote in the test",
+    ),
+    (
+        "no signal driver",
+        "a simulated process has no real signals: pass it highwater_sim::terminated() in the test",
+    ),
+    ("std/src/sys/thread", NO_THREADS),
+    ("can't spawn worker thread", NO_THREADS),
+    (
+        "only when running on the multi-threaded runtime",
+        NO_THREADS,
+    ),
+];
+
 const STACK_BYTES: usize = 16 << 20;
 
 /// What to record of a run. Recording does not change the run.
@@ -204,8 +225,13 @@ fn describe(info: &PanicHookInfo<'_>) -> Failure {
         .payload_as_str()
         .unwrap_or("no message")
         .replace('\n', " ");
+    let what = format!("panicked at {location}: {message}");
+    let advice = UNSIMULATED.iter().find(|(sign, _)| what.contains(sign));
     Failure {
         property: PANIC.to_owned(),
-        what: format!("panicked at {location}: {message}"),
+        what: match advice {
+            Some((_, advice)) => format!("{what} ({advice})"),
+            None => what,
+        },
     }
 }

@@ -1,6 +1,7 @@
 //! Turns a failing script into a report: shrinks it, saves it, and writes its timeline.
 
 use std::fmt;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -104,21 +105,25 @@ impl Investigation<'_> {
                 .as_ref()
                 .is_some_and(is_same)
         };
+        let max_runs = if is_stuck { 0 } else { self.shrink_runs };
+        if max_runs > 0 && !script.steps.is_empty() {
+            let Failure { property, what } = &report.failure;
+            announce(format_args!(
+                "{} failed: {property}\n  {}\nShrinking it to the faults that matter.",
+                printable(&script.title()),
+                printable(what)
+            ));
+        }
         let mut printed = Instant::now();
-        let (script, runs) = shrink(
-            script,
-            if is_stuck { 0 } else { self.shrink_runs },
-            fails,
-            |runs, steps| {
-                if printed.elapsed() > Duration::from_secs(10) {
-                    printed = Instant::now();
-                    eprintln!(
-                        "shrinking seed {}: {steps} steps left after {runs} of at most {} runs",
-                        report.seed, self.shrink_runs
-                    );
-                }
-            },
-        );
+        let (script, runs) = shrink(script, max_runs, fails, |runs, steps| {
+            if printed.elapsed() > Duration::from_secs(10) {
+                printed = Instant::now();
+                announce(format_args!(
+                    "shrinking seed {}: {steps} steps left after {runs} of at most {max_runs} runs",
+                    report.seed
+                ));
+            }
+        });
         report.shrink_runs = runs;
         let json =
             serde_json::to_string_pretty(&script).expect("a script has only string keys") + "\n";
@@ -144,7 +149,7 @@ impl Investigation<'_> {
             Some(failure) => report.failure = failure,
             None => report.advice.push(
                 "Warning: the same run did not fail in this way again, so the timeline may not show the failure. The code under test is \
-                 not deterministic: look for state that outlives a run, threads, real files or sockets, and `select!` without `biased`."
+                 not deterministic: look for state that outlives a run, threads, real files or sockets, and `select!` without `--cfg tokio_unstable`."
                     .to_owned(),
             ),
         }
@@ -160,6 +165,11 @@ impl Investigation<'_> {
         }
         report
     }
+}
+
+/// The test harness would keep what `eprintln!` prints until the test has ended.
+fn announce(text: fmt::Arguments<'_>) {
+    let _ = writeln!(std::io::stderr().lock(), "{text}");
 }
 
 fn write(path: &Path, text: &str) -> Result<(), String> {
