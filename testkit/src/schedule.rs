@@ -172,6 +172,12 @@ impl Aim {
             }
             Action::LoseResponse => format!("lose the {name} response to {instance}"),
             Action::DelayResponse => format!("delay the {name} response to {instance}"),
+            Action::RetriableError if !self.point.service.is_empty() => {
+                format!("throttle {name} for {instance}, once")
+            }
+            Action::IsolatedError if !self.point.service.is_empty() => {
+                format!("reject {name} for {instance}, once")
+            }
             Action::RetriableError => {
                 format!("reject the {name} of {instance} with a retriable error")
             }

@@ -40,7 +40,7 @@ type Body = Arc<dyn Fn(Cluster) -> Pin<Box<dyn Future<Output = ()>>> + Send + Sy
 /// | `HIGHWATER_SEED=N` | Runs only seed N. |
 /// | `HIGHWATER_SEEDS=N` | Runs N seeds in place of the test's own number. |
 /// | `HIGHWATER_REPLAY=FILE` | Runs the shrunk run that a failure saved. |
-/// | `HIGHWATER_TIMEOUT_SECONDS=N` | Sets the real time that one seed may take. The default is 300. |
+/// | `HIGHWATER_TIMEOUT_SECONDS=N` | Sets the real time for which virtual time may stand still. The default is 300. |
 /// | `HIGHWATER_OUTPUT_DIR=DIR` | Writes saved runs and timelines there, in place of `target/highwater-sim`. |
 ///
 /// The [crate's documentation](crate) has an example.

@@ -41,8 +41,21 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "seed {} failed: {}", self.seed, self.failure.property)?;
         writeln!(f, "  {}", printable(&self.failure.what))?;
-        for (time, text) in self.story.iter().take(STORY_LINES) {
+        // A key that repeats has a long story, of which the part around the fault matters.
+        let fault = self
+            .story
+            .iter()
+            .position(|(_, text)| text.starts_with("fault: "));
+        let omitted = self.story.len().saturating_sub(STORY_LINES);
+        let first = fault
+            .unwrap_or(0)
+            .saturating_sub(STORY_LINES / 3)
+            .min(omitted);
+        for (time, text) in self.story.iter().skip(first).take(STORY_LINES) {
             writeln!(f, "  {:8.3} s  {}", time.as_secs_f64(), printable(text))?;
+        }
+        if omitted > 0 {
+            writeln!(f, "  The timeline has {omitted} more lines of this key.")?;
         }
         match self.shrink_runs {
             0 => write!(f, "Faults:")?,
