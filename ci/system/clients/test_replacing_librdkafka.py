@@ -7,8 +7,8 @@ import subprocess
 import threading
 
 from confluent_kafka import KafkaException, TopicPartition
-
 from librdkafka import consumer, create, producer
+
 from support import cargo
 from support.node import eventually
 
