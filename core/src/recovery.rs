@@ -491,11 +491,8 @@ impl Recovery {
         if header.base_offset != self.current.end {
             return None;
         }
-        // No checksum covers the epoch.
-        let falls = self
-            .epochs
-            .latest()
-            .is_some_and(|last| header.leader_epoch < last);
+        // No checksum covers the epoch, and no checkpoint is taken for the start of epoch 0.
+        let falls = header.leader_epoch < self.epochs.latest().unwrap_or(0);
         mutant!(AnyEpochFollows => falls = false);
         if falls {
             return None;

@@ -396,6 +396,19 @@ fn files_that_are_gone_are_missed() {
     assert_eq!(empty.map(|log| log.committed), Ok(0));
 }
 
+#[test]
+fn a_first_batch_with_a_negative_epoch_is_damaged() {
+    let written = write(&[(1, 10); 2], 20_000);
+    let mut files = written.files.clone();
+    files[0].1[12] ^= 0x80;
+    let noted = Recovery::new(list(&files), None).noted(Some(written.ends[1].0));
+    let (segment, position) = (0, 0);
+    assert_eq!(
+        walk(&files, noted).map(|log| log.segments.end()),
+        Err(Fault::Damaged { segment, position })
+    );
+}
+
 /// No checksum covers the epochs of batches.
 #[test]
 fn a_batch_with_an_epoch_from_before_is_damaged() {
