@@ -280,7 +280,7 @@ impl Opener {
         });
     }
 
-    /// Renames a log's directory to a stray one. After a failure, the next start or the next log with this name does that.
+    /// Renames a log's directory to a stray one. After failures that last, the next start or the next log with this name does that.
     pub(super) fn quarantine(
         &mut self,
         id: LogId,
@@ -293,7 +293,7 @@ impl Opener {
         self.works.spawn(async move {
             turn.come().await;
             finish_writes(&data.join(&folder), former, &checkpoints).await;
-            quarantine_stray(&data, &folder).await;
+            quarantine_stray(&data, &folder, turn, &watcher).await;
             let _ = watcher.send(Quarantine::Other);
         });
     }
@@ -386,7 +386,7 @@ impl Opener {
                     // After a failure, adding the partition again reports its directory as missing.
                     let _ = mark_unrecovered(&data, &folder).await;
                 }
-                quarantine_stray(&data, &folder).await;
+                quarantine_stray(&data, &folder, turn, &watcher).await;
                 if !is_own_name(&folder) {
                     let _ = watcher.send(Quarantine::Unknown(folder));
                 }
@@ -445,10 +445,30 @@ async fn finish_writes(directory: &Path, log: Option<Arc<LogFiles>>, checkpoints
     checkpoints.written(directory).await;
 }
 
-async fn quarantine_stray(data: &Path, folder: &str) {
-    if let Err(error) = set_stray_aside(data, folder).await {
-        tracing::warn!(event = "stray_quarantine_failed", folder, %error, "failed to quarantine the directory of a deleted topic");
-    }
+/// How often a failed quarantine is tried again. It must end, because no bookmark is written while it holds its turn.
+const QUARANTINE_RETRIES: usize = 60;
+
+/// After a failure it retries in the background, until other work needs the directory's name.
+async fn quarantine_stray(
+    data: &Path,
+    folder: &str,
+    turn: Turn,
+    watcher: &mpsc::UnboundedSender<Quarantine>,
+) {
+    let Err(error) = set_stray_aside(data, folder).await else {
+        return;
+    };
+    tracing::warn!(event = "stray_quarantine_failed", folder, %error, "failed to quarantine the directory of a deleted topic");
+    let (data, folder, watcher) = (data.to_owned(), folder.to_owned(), watcher.clone());
+    task::spawn(async move {
+        for _ in 0..QUARANTINE_RETRIES {
+            clock::sleep(RETRY_BACKOFF).await;
+            if set_stray_aside(&data, &folder).await.is_ok() || turn.is_awaited() {
+                break;
+            }
+        }
+        let _ = watcher.send(Quarantine::Other);
+    });
 }
 
 /// Damage of which nobody can say where it is.

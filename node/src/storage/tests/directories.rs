@@ -70,6 +70,29 @@ fn a_stray_is_set_aside_only_once_its_folder_is_left_alone() {
     });
 }
 
+#[cfg(simulated)]
+#[test]
+fn a_quarantine_is_retried_after_an_error_in_any_step() {
+    on_disks(1, async |node, data| {
+        for skipped in 0.. {
+            let data = &data.join(skipped.to_string());
+            disk::create_dir_all(data).await.expect("a directory");
+            let mut owner = Owner::open(data, Arc::default()).await;
+            owner.store().await;
+            owner.rest().await;
+            let (mut logs, _) = logs_in(data);
+            logs.set_found([FOLDER.to_owned()].into());
+            fault::fail_once(node, fault::DiskError::Io, skipped);
+            logs.quarantine_strays(Vec::new());
+            clock::sleep(Duration::from_secs(5)).await;
+            if fault::is_failure_pending(node) {
+                return assert!(skipped > 1, "a quarantine has more steps than {skipped}");
+            }
+            assert_eq!(strays(data).await.len(), 1, "{skipped}");
+        }
+    });
+}
+
 /// Folders that were set aside.
 async fn strays(data: &Path) -> Vec<PathBuf> {
     let entries = disk::list(data).await.expect("a folder");
