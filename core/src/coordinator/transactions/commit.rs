@@ -120,6 +120,10 @@ impl Transactions {
             (Phase::PrepareAbort | Phase::CompleteAbort, true) if is_retry => {
                 Err(ErrorCode::ProducerFenced)
             }
+            // The next transaction is about to begin, and may have done so on the previous coordinator.
+            _ if !transaction.overlap.partitions.is_empty() => {
+                Err(ErrorCode::ConcurrentTransactions)
+            }
             _ => Err(ErrorCode::InvalidTxnState),
         }
     }

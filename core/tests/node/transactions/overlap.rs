@@ -104,6 +104,30 @@ fn a_new_coordinator_begins_the_recorded_transaction() {
     assert!(!log.transactions.is_open(by.id));
 }
 
+#[test]
+fn a_producer_that_bumps_its_epoch_can_abort_it_on_a_new_coordinator() {
+    let mut alone = node();
+    let (_, by) = init(&mut alone);
+    assert_eq!(write(&mut alone, by), 0);
+    alone.slow = true;
+    assert_eq!(timed(&mut alone, 5, end_request(by, true)).0, 1);
+    let next = Producer {
+        epoch: by.epoch + 1,
+        ..by
+    };
+    alone.send(12, request(next, Some(ID)));
+    flush(&mut alone, LOG);
+    alone.makeshift = true;
+    alone.elect(LOG, -1);
+    alone.elect(LOG, 1);
+    let abort = alone.send(5, end_request(next, false));
+    assert!(!is_answered(&alone, abort));
+    alone.slow = false;
+    alone.flush();
+    fire_if_armed(&mut alone);
+    assert_eq!(&*phase(&mut alone), "CompleteAbort");
+}
+
 /// The first coordinator's request may still be in flight, and the new one then retries.
 fn fire_if_armed(alone: &mut Alone) {
     let is_retry = |timer: &TimerId| matches!(timer, TimerId::Markers { .. });
