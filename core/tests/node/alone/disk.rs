@@ -22,7 +22,7 @@ pub(crate) fn recovered_from(base: Offset, bytes: &Bytes) -> Recovered {
 pub(crate) fn read_back() -> (SegmentFile, Recovered) {
     let stored = one_batch(by(0));
     let file = SegmentFile::new(SegmentId::new(0), stored.len().into());
-    (file, recovered(stored.bytes()))
+    (file, recovered(&stored.placed(0, 0)))
 }
 
 impl Alone {
