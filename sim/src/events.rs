@@ -34,6 +34,8 @@ struct Observed {
     elections: BTreeMap<String, BTreeMap<Epoch, (NodeId, Duration)>>,
     expired_leases: BTreeMap<String, Duration>,
     loads: BTreeMap<String, Duration>,
+    /// The partitions whose leader has yet to begin that load. It confirms every heartbeat meanwhile.
+    awaiting_load: BTreeSet<String>,
     /// When each node last handled a request while one of its group coordinators was loading.
     loading: BTreeMap<NodeId, Duration>,
     /// Describes two nodes that acted as leader in one epoch.
@@ -277,6 +279,10 @@ pub(crate) fn last_load(partition: &str) -> Option<Duration> {
     OBSERVED.with_borrow(|observed| observed.loads.get(partition).copied())
 }
 
+pub(crate) fn is_awaiting_load(partition: &str) -> bool {
+    OBSERVED.with_borrow(|observed| observed.awaiting_load.contains(partition))
+}
+
 /// Notes that the calling node is about to handle a request. A group coordinator counts as loading while its log opens too.
 pub(crate) fn observe_loading(me: BrokerId, node: &highwater_core::Node) {
     let is_loaded = |log| node.coordinators().any(|it| it.log == log && it.has_read());
@@ -401,15 +407,19 @@ impl Observed {
                 ..
             }) => {
                 self.on_leader(node, *topic_id, folder, *epoch);
+                if self.latest_leader(folder) == Some(node) {
+                    self.awaiting_load.insert(folder.clone());
+                }
             }
             NodeEvent::Core(Notice::CoordinatorLoads { folder }) => {
                 self.loads.insert(folder.clone(), clock::mono());
+                self.awaiting_load.remove(folder);
             }
-            // A suspended log stops its coordinator, which confirms every heartbeat until it has loaded again.
+            // A suspended log stops its coordinator.
             NodeEvent::Core(Notice::LogSuspended { folder, .. })
                 if self.latest_leader(folder) == Some(node) =>
             {
-                self.loads.remove(folder);
+                self.awaiting_load.insert(folder.clone());
             }
             NodeEvent::Core(Notice::LogTruncated { from, to, .. }) => {
                 self.truncations.0 += 1;
@@ -511,8 +521,19 @@ mod tests {
                 folder: "__consumer_offsets-0".to_owned(),
                 lack: highwater_core::Lack::Descriptors,
             };
-            OBSERVED.with_borrow_mut(|all| all.record(node, NodeEvent::Core(&suspended)));
-            assert!(!since(times[1]), "its coordinator has stopped");
+            let elected = Notice::LeaderStarted {
+                topic_id: Uuid::ZERO,
+                folder: "__consumer_offsets-0".to_owned(),
+                epoch: 2,
+                end: 0,
+            };
+            for stop in [suspended, elected] {
+                OBSERVED.with_borrow_mut(|all| all.record(node, NodeEvent::Core(&load)));
+                clock::sleep(Duration::from_secs(1)).await;
+                assert!(since(clock::mono()));
+                OBSERVED.with_borrow_mut(|all| all.record(node, NodeEvent::Core(&stop)));
+                assert!(!since(clock::mono()), "no coordinator runs after {stop:?}");
+            }
         });
     }
 

@@ -273,6 +273,7 @@ impl World {
     pub(crate) fn has_coordinated_since(&self, address: &str, group: &str, time: Duration) -> bool {
         let partition = self.log_of(group);
         self.is_latest_leader(address, &partition)
+            && !events::is_awaiting_load(&partition)
             && events::last_load(&partition).is_some_and(|at| at < time)
     }
 
