@@ -112,7 +112,7 @@ pub mod metadata {
     pub use crate::image::{
         DEFAULT_REPLICAS, Delta, Endpoint, Image, PartitionImage, Reassignment, Registration,
         RemoteLog, ResourceType, STORE_ID, Topic, addresses, broker_synonym, dynamic_configs,
-        is_valid_topic_config,
+        is_valid_topic_config, normalize_topic_config,
     };
     pub use crate::remote::segment::{RemoteSegment, UploadId};
 }

@@ -240,7 +240,7 @@ pub(crate) fn offsets(
             let offsets = offsets.range((after, Bound::Unbounded));
             let is_unused = coordinator.state.unused_by(group, config, now);
             let shown =
-                offsets.filter(|((topic, _), it)| it.is_visible(image) && !is_unused(topic, it));
+                offsets.filter(|((topic, _), it)| it.is_position(image) && !is_unused(topic, it));
             for ((topic, number), committed) in shown {
                 if all.len() == most {
                     return all;

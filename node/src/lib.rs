@@ -38,6 +38,7 @@ pub use embedded::Embedded;
 pub use quorum::{Recovered, Recovery, RecoveryKind, journals_agree, preflight, recover};
 pub use run::{run, run_embedded};
 pub use storage::Journaled;
+pub use telemetry::APPLY_LOG_LEVELS;
 #[cfg(simulated)]
 pub use telemetry::events::{NodeEvent, observe};
 pub use tiering::read_index as read_remote_index;

@@ -15,7 +15,9 @@ from support.cache import debian_program
 from support.cli import Cli
 from support.cluster import Cluster
 from support.node import HOST, Node, eventually, steady_port
+from support.protocol import Connection
 from support.run import ROOT
+from support.secured_node import succeed
 from system.operations.recovery import health
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
@@ -93,6 +95,35 @@ def test_lag_is_right_as_soon_as_an_offset_is_committed(seen, topic):
     node.start()
     assert door.value("highwater_group_lag", group=group) == 4
     assert door.value("highwater_group_lag_seconds", group=group) >= 3600
+
+
+def test_a_negative_commit_is_no_position(seen, topic):
+    node, door = seen
+    kafka.produce(node, topic, ["record"] * 3)
+    commit(node, "g", topic, 1)
+    cli = Cli(node.binary, node.data.parent, node.address)
+    for offset in -1, -2:
+        with Connection(node.port) as broker:
+            partitions = [{"partition_index": 0, "committed_offset": offset}]
+            succeed(broker, "OffsetCommit", 8, group_id="g", topics=[{"name": topic, "partitions": partitions}])
+        assert [door.value(f"highwater_group_{name}", group="g") for name in ("offset", "lag", "deleted_records")] == [None] * 3
+        assert (cli.json("groups lag"), health(node)) == ([[]], "")
+
+
+def test_the_lag_of_many_groups_takes_few_requests(seen, topic):
+    node, door = seen
+    kafka.produce(node, topic, ["record"])
+    commit(node, "g0", topic, 0)
+    with Connection(node.port) as broker:
+        for number in range(50):
+            succeed(broker, "OffsetCommit", 8, group_id=f"g{number}", topics=[{"name": topic, "partitions": [{}]}])
+
+    def requests():
+        return sum(float(line.split()[-1]) for line in door.get("/metrics")[1].splitlines() if "request_seconds_count" in line)
+
+    before = requests()
+    assert len(Cli(node.binary, node.data.parent, node.address).json("groups lag")[0]) == 50
+    assert requests() - before < 25
 
 
 def test_a_group_with_deleted_unread_records_fails_health_until_it_is_reset(seen, topic):

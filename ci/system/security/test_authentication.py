@@ -194,6 +194,13 @@ def test_handshake_v0_takes_raw_tokens(broker):
         send_raw_token(connection, "wrong")
 
 
+def test_a_wrong_password_has_the_message_that_applications_match(broker):
+    with Connection(broker.ports["SASL"]) as connection:
+        connection.call("SaslHandshake", 1, mechanism="PLAIN")
+        response = connection.call("SaslAuthenticate", auth_bytes=b"\0alice\0wrong")
+    assert response["error_message"] == "Authentication failed: Invalid username or password"
+
+
 def test_a_request_before_authentication_closes_the_connection(broker):
     with Connection(broker.ports["SASL"]) as connection, pytest.raises(ConnectionError):
         connection.call("Metadata", topics=None)

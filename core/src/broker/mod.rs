@@ -44,6 +44,7 @@ pub(crate) struct Broker {
     pub(crate) shares: Shares,
     producer_ids: handlers::ProducerIds,
     marker_fences: handlers::MarkerFences,
+    log_levels: handlers::LogLevels,
     /// What clients have used of their `controller_mutation_rate`.
     mutations: Meters,
     /// The `min.insync.replicas` that the replicas last took from the other brokers.
@@ -194,7 +195,7 @@ impl Broker {
             }
             Body::DescribeConfigs(request) => turn.reply(
                 id,
-                handlers::describe_configs(turn, &self.transactions, &request),
+                handlers::describe_configs(turn, &self.transactions, &self.log_levels, &request),
             ),
             Body::DescribeFindings(_) => {
                 let services = (&self.replicas, &self.coordinators, &self.transactions);
@@ -288,6 +289,12 @@ impl Broker {
                     id,
                     handlers::list_partition_reassignments(turn.image, &request),
                 );
+            }
+            Body::Control(Control::IncrementalAlterConfigs(request))
+                if handlers::LogLevels::is_subject_of(&request) =>
+            {
+                let response = self.log_levels.alter(turn, &request);
+                turn.reply(id, response);
             }
             Body::Control(request) => control::control(
                 &mut self.controller,

@@ -8,6 +8,7 @@ pub use groups::{
     StreamsGroupSettings,
 };
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -88,6 +89,8 @@ pub struct Config {
     pub advertised: Vec<Advertised>,
     /// Every setting that a broker of Kafka has, by name, to be shown to clients.
     pub settings: Vec<Setting>,
+    /// The loggers whose level can change at run time, each with its level at the start, unless it takes that of `root`.
+    pub loggers: BTreeMap<Str, Option<Str>>,
     /// Where the logs are.
     pub log_dir: String,
     /// `flush`: ours.
@@ -355,6 +358,7 @@ impl Config {
                 port,
             }]),
             settings: Vec::new(),
+            loggers: BTreeMap::new(),
             log_dir: String::new(),
             flush: FlushPolicy::Sync,
             partitions: 1,

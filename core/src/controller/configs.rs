@@ -11,8 +11,8 @@ use crate::config::Config;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
 use crate::image::{
-    Image, LONGEST, ResourceType, check_config, check_together, has_nul, is_mirror_config,
-    list_default, refusal,
+    BROKER_LOGGER, Image, LONGEST, ResourceType, check_config, check_together, has_nul,
+    is_mirror_config, list_default, refusal,
 };
 use crate::wire::Str;
 use crate::wire::generated::ConfigRecord;
@@ -118,13 +118,18 @@ fn configs_of(
     (kind, name): (i8, &Str),
 ) -> Result<(ResourceType, BTreeMap<Str, Str>), Reject> {
     let invalid = |why: String| Reject::new(ErrorCode::InvalidRequest, why);
+    if kind == BROKER_LOGGER {
+        return Err(invalid(
+            "log levels need an IncrementalAlterConfigs request without other resources".into(),
+        ));
+    }
     let kind = ResourceType::of(kind)
         .ok_or_else(|| invalid(format!("resource type {kind} has no configs")))?;
     let others = || image.configs.get(&(kind, name.clone())).cloned();
     match kind {
         ResourceType::Topic => {
             let topic = image.topics.get(name).ok_or_else(|| {
-                let why = format!("topic '{name}' does not exist");
+                let why = format!("The topic '{name}' does not exist.");
                 Reject::new(ErrorCode::UnknownTopicOrPartition, why)
             })?;
             Ok((kind, topic.configs.clone()))
@@ -161,7 +166,11 @@ fn changed(name: &Str, before: Option<&Str>, change: ConfigChange) -> Result<Opt
         });
     };
     let Some(default) = list_default(name) else {
-        let why = format!("'{name}' is not a list, so it does not support APPEND or SUBTRACT");
+        let operation = match change {
+            ConfigChange::Append(_) => "APPEND",
+            _ => "SUBTRACT",
+        };
+        let why = format!("Can't {operation} to key {name} because its type is not LIST.");
         return Err(Reject::new(ErrorCode::InvalidConfig, why));
     };
     // As in Kafka: a topic that gets `compact` added and had no policy of its own goes on to delete what is old.

@@ -1,8 +1,11 @@
 //! Where a new topic's replicas go, and whether it may be made at all.
+//!
+//! Applications match the text of routine errors, so the messages that begin with a capital are Kafka's. `test_wording.py` pins them.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use super::growth::wanted_replicas;
 use super::remote::{plan_restore, plan_tiering};
@@ -66,7 +69,7 @@ pub(crate) fn plan_topic(
         return Err(Reject::new(ErrorCode::InvalidTopic, why));
     }
     if image.topics.contains_key(&topic.name) {
-        let why = format!("topic '{}' already exists", topic.name);
+        let why = format!("Topic '{}' already exists.", topic.name);
         return Err(Reject::new(ErrorCode::TopicAlreadyExists, why));
     }
     if let Some(other) = image.colliding_topic(&topic.name) {
@@ -77,7 +80,7 @@ pub(crate) fn plan_topic(
         return Err(Reject::new(ErrorCode::InvalidTopic, why));
     }
     if let Some((name, _)) = topic.configs.iter().find(|(_, value)| value.is_none()) {
-        let why = format!("config '{name}' has no value");
+        let why = format!("Null value not supported for topic configs: {name}");
         return Err(Reject::new(ErrorCode::InvalidConfig, why));
     }
     let set = topic.configs.iter();
@@ -151,19 +154,21 @@ pub(crate) fn plan_partitions(
     count: i32,
     assignments: Option<&[Vec<i32>]>,
 ) -> Result<Vec<Record>, Reject> {
-    let topic = image.topics.get(name).ok_or_else(|| {
-        let why = format!("topic '{name}' does not exist");
-        Reject::new(ErrorCode::UnknownTopicOrPartition, why)
-    })?;
+    let topic = (image.topics.get(name))
+        .ok_or_else(|| Reject::new(ErrorCode::UnknownTopicOrPartition, ""))?;
     let before = topic.partitions.len();
     if is_internal(name) {
         let why = "cannot add partitions to an internal topic, because its partition count determines each group's or transaction's coordinator";
         return Err(Reject::new(ErrorCode::InvalidRequest, why));
     }
     if count <= before as i32 || count > MAX_PARTITIONS {
-        let why = format!(
-            "the topic has {before} partitions: the new count must be higher and at most {MAX_PARTITIONS}, not {count}"
-        );
+        let why = match count.cmp(&(before as i32)) {
+            Ordering::Less => format!(
+                "The topic {name} currently has {before} partition(s); {count} would not be an increase."
+            ),
+            Ordering::Equal => format!("Topic already has {before} partition(s)."),
+            Ordering::Greater => format!("a topic can have at most {MAX_PARTITIONS} partitions"),
+        };
         return Err(Reject::new(ErrorCode::InvalidPartitions, why));
     }
     let new = count as usize - before;
@@ -221,15 +226,21 @@ impl<'a> Brokers<'a> {
     fn spread(&self, factor: usize, first: usize, count: usize) -> Result<Vec<Vec<i32>>, Reject> {
         let Self { alive, away, .. } = self;
         let may = alive.len() + away.len();
-        if factor < 1 || factor > may || alive.is_empty() {
-            let mut why = format!(
-                "cannot reach replication factor {factor}: the cluster has {may} brokers, of which {} are alive",
-                alive.len()
+        let invalid = |why: &str| Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
+        if factor < 1 {
+            return invalid(
+                "Replication factor must be larger than 0, or -1 to use the default value.",
             );
-            if !self.cordoned.is_empty() {
-                why += &format!(", not counting the cordoned brokers {:?}", self.cordoned);
-            }
-            return Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
+        }
+        let unable = format!("Unable to replicate the partition {factor} time(s)");
+        if factor > may {
+            return invalid(&format!(
+                "{unable}: The target replication factor of {factor} cannot be reached because only {may} broker(s) are registered \
+                 or some brokers have all their log directories cordoned."
+            ));
+        }
+        if alive.is_empty() {
+            return invalid(&format!("{unable}: All brokers are currently fenced."));
         }
         let here = factor.min(alive.len());
         let rack_of = |id: &i32| (*id, self.image.brokers[&BrokerId(*id)].rack.as_ref());
@@ -255,18 +266,24 @@ impl<'a> Brokers<'a> {
     /// Whether the replicas of a partition, `width` of them, can be where somebody wants them.
     fn fit(&self, replicas: &[i32], width: usize) -> Result<(), Reject> {
         let invalid = |why: &str| Err(Reject::new(ErrorCode::InvalidReplicaAssignment, why));
-        let distinct: BTreeSet<i32> = replicas.iter().copied().collect();
-        if replicas.is_empty() || replicas.len() != width || distinct.len() != replicas.len() {
-            return invalid(
-                "the assignment must give every partition the same number of replicas, on distinct brokers",
-            );
-        }
         if replicas.iter().any(|id| self.cordoned.contains(id)) {
             return invalid("the assignment names a cordoned broker");
         }
-        let is_known = |id: &i32| self.alive.contains(id) || self.away.contains(id);
-        if !replicas.iter().all(is_known) {
-            return invalid("the assignment names a broker that does not exist");
+        let mut seen = BTreeSet::new();
+        for id in replicas {
+            if !self.alive.contains(id) && !self.away.contains(id) {
+                return invalid(&format!(
+                    "The manual partition assignment includes broker {id}, but no such broker is registered."
+                ));
+            }
+            if !seen.insert(id) {
+                return invalid(&format!(
+                    "The manual partition assignment includes the broker {id} more than once."
+                ));
+            }
+        }
+        if replicas.is_empty() || replicas.len() != width {
+            return invalid("the assignment must give every partition the same number of replicas");
         }
         if !replicas.iter().any(|id| self.alive.contains(id)) {
             return invalid(
@@ -310,13 +327,13 @@ pub(crate) fn plan_removal(
         Some(name) => image.topics.get_key_value(name).ok_or_else(|| {
             Reject::new(
                 ErrorCode::UnknownTopicOrPartition,
-                format!("topic '{name}' does not exist"),
+                "This server does not host this topic-partition.",
             )
         }),
         None => image.topic_by_id(id).ok_or_else(|| {
             Reject::new(
                 ErrorCode::UnknownTopicId,
-                format!("no topic has the id {id}"),
+                "This server does not host this topic ID.",
             )
         }),
     };
@@ -351,9 +368,10 @@ fn place(
         factor => factor,
     };
     if !(1..=MAX_PARTITIONS).contains(&partitions) {
-        let why = format!(
-            "the number of partitions must be from 1 to {MAX_PARTITIONS}, or -1 for the default"
-        );
+        let why = match partitions {
+            ..1 => "Number of partitions was set to an invalid non-positive value.".into(),
+            _ => format!("a topic can have at most {MAX_PARTITIONS} partitions"),
+        };
         return Err(Reject::new(ErrorCode::InvalidPartitions, why));
     }
     let first = image.topics.len() + before;

@@ -50,6 +50,11 @@ impl Committed {
         mutant!(OffsetsOutliveTopics => return true);
         image.names.contains_key(&self.topic_id)
     }
+
+    /// Returns true if a consumer would continue here. Clients commit a negative offset to have none, as KafkaJS does for a reset.
+    pub(crate) fn is_position(&self, image: &Image) -> bool {
+        self.offset >= 0 && self.is_visible(image)
+    }
 }
 
 /// Who commits offsets of a group.

@@ -9,10 +9,11 @@ use alloc::vec::Vec;
 use crate::config::ValueType;
 use crate::coordinator::{Coordinators, Transactions};
 use crate::error::{ErrorCode, Reject};
+use crate::handlers::LogLevels;
 use crate::handlers::once::once;
 use crate::health;
 use crate::ids::BrokerId;
-use crate::image::{Described, ResourceType};
+use crate::image::{BROKER_LOGGER, Described, ResourceType};
 use crate::protocol::Response;
 use crate::turn::Turn;
 use crate::wire::Str;
@@ -32,6 +33,7 @@ const UNSET: usize = 1000;
 pub(crate) fn describe_configs(
     turn: &Turn<'_>,
     transactions: &Coordinators<Transactions>,
+    log_levels: &LogLevels,
     request: &DescribeConfigsRequest,
 ) -> Response {
     let asked = once(&request.resources, |asked| {
@@ -44,7 +46,11 @@ pub(crate) fn describe_configs(
             resource_name: asked.resource_name.detach(),
             ..DescribeConfigsResult::default()
         };
-        match describe(turn, asked, &mut unset) {
+        let described = match asked.resource_type {
+            BROKER_LOGGER => log_levels.describe(turn, &asked.resource_name),
+            _ => describe(turn, asked, &mut unset),
+        };
+        match described {
             Ok(configs) => {
                 let keys = asked.configuration_keys.as_ref();
                 let keys = keys.filter(|keys| !keys.is_empty());
@@ -141,7 +147,7 @@ fn health_row(
 fn row(config: Described, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
     let sensitive = config.value_type == ValueType::Password;
     let shown = |value: Option<Str>| value.filter(|_| !sensitive);
-    let source = config.source();
+    let (source, value) = (config.source(), config.normalized());
     let synonyms = config
         .values
         .into_iter()
@@ -154,7 +160,7 @@ fn row(config: Described, request: &DescribeConfigsRequest) -> DescribeConfigsRe
     });
     DescribeConfigsResourceResult {
         name: config.name,
-        value: shown(config.value),
+        value: shown(value),
         read_only: config.read_only,
         config_source: source as i8,
         is_sensitive: sensitive,
@@ -190,10 +196,8 @@ pub(crate) fn list_config_resources(
         resource_type: kind as i8,
         ..ConfigResource::default()
     });
-    let unsupported = request.resource_types.iter().any(|code| {
-        const BROKER_LOGGER: i8 = 8;
-        *code != BROKER_LOGGER && ResourceType::of(*code).is_none()
-    });
+    let unsupported = (request.resource_types.iter())
+        .any(|code| *code != BROKER_LOGGER && ResourceType::of(*code).is_none());
     let code = if unsupported {
         ErrorCode::UnsupportedVersion
     } else {

@@ -27,7 +27,7 @@ pub(super) fn check_log_starts(turn: &mut Turn<'_>, groups: &Groups, name: &Str)
     let offsets = groups.offsets.get(name).into_iter().flatten();
     let paused = offsets.filter(|((topic, _), it)| {
         turn.now.wall.0.saturating_sub(it.timestamp) >= MIN_PAUSE_MS
-            && it.is_visible(turn.image)
+            && it.is_position(turn.image)
             && !is_unused(topic, it)
     });
     let paused = BTreeMap::from_iter(paused.map(|(key, it)| (key.clone(), it.offset)));

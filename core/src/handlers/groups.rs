@@ -36,8 +36,10 @@ pub(crate) fn join_group(
     request: &JoinGroupRequest,
 ) {
     let new_id = if request.member_id.is_empty() {
-        let client = asked.client.id.as_str();
-        let named = &client[..client.floor_char_boundary(NAMED)];
+        // Assignors sort by member id, so a static member must keep its place after a restart.
+        let prefix = request.group_instance_id.as_ref();
+        let prefix = prefix.unwrap_or(&asked.client.id).as_str();
+        let named = &prefix[..prefix.floor_char_boundary(NAMED)];
         Str::from(format!("{named}-{}", turn.next_id()))
     } else {
         Str::default()
@@ -273,7 +275,7 @@ fn describe_group(version: i16, name: &Str, state: Result<&Groups, ErrorCode>) -
         },
         // KIP-1043: later versions tell a group that is not there from one that is empty.
         None if version >= 6 => DescribedGroup {
-            error_message: Some(Str::from(format!("group '{name}' does not exist"))),
+            error_message: Some(Str::from(format!("Group {name} not found."))),
             group_state: Str::from_static("Dead"),
             ..refused(ErrorCode::GroupIdNotFound)
         },

@@ -45,7 +45,7 @@ pub(super) fn refuse_repeated_topic<K: Ord>(
     topic: &K,
 ) -> Result<(), Reject> {
     if repeated.contains(topic) {
-        let why = "the topic appears more than once in the request";
+        let why = "Duplicate topic name.";
         return Err(Reject::new(ErrorCode::InvalidRequest, why));
     }
     Ok(())

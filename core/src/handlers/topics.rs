@@ -254,8 +254,8 @@ fn configs(
     let told = held.filter(|one| all || set.contains_key(&one.name));
     told.map(|one| CreatableTopicConfigs {
         config_source: one.source() as i8,
+        value: one.normalized(),
         name: one.name,
-        value: one.value,
         ..CreatableTopicConfigs::default()
     })
     .collect()

@@ -14,21 +14,21 @@ pub(crate) fn is_reserved(name: &str) -> bool {
 /// Why `name` cannot be a topic's, if it cannot: Kafka's rules.
 pub(crate) fn illegal_name(name: &str) -> Option<String> {
     let legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-    if name.is_empty() {
-        return Some("a topic name cannot be empty".to_string());
-    }
-    if name == "." || name == ".." {
-        return Some(format!("a topic name cannot be {name:?}"));
-    }
-    if name.len() > 249 {
-        return Some("a topic name cannot be longer than 249 characters".to_string());
-    }
-    if !name.bytes().all(legal) {
-        return Some(format!(
-            "topic name {name:?} has characters other than letters, digits, '.', '_' and '-'"
-        ));
-    }
-    None
+    let why = if name.is_empty() {
+        "the empty string is not allowed".to_string()
+    } else if name == "." || name == ".." {
+        format!("'{name}' is not allowed")
+    } else if name.len() > 249 {
+        // The response has a limited length, and a request can have a much longer name.
+        format!("the length of '{name:.1000}' is longer than the max allowed length 249")
+    } else if !name.bytes().all(legal) {
+        format!(
+            "'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
+        )
+    } else {
+        return None;
+    };
+    Some(format!("Topic name is invalid: {why}"))
 }
 
 impl Image {

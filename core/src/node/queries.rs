@@ -384,7 +384,7 @@ pub fn uncommitted(
                 let is_missing = |number: &i32| {
                     let committed =
                         offsets.and_then(|offsets| offsets.get(&(name.clone(), *number)));
-                    committed.is_none_or(|committed| !committed.is_visible(image))
+                    committed.is_none_or(|committed| !committed.is_position(image))
                 };
                 let numbers = (0..topic.partitions.len() as i32).filter(is_missing);
                 for number in numbers.take(max - found.len()) {

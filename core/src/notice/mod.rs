@@ -4,6 +4,7 @@ mod group_states;
 
 pub use group_states::{GroupState, Phase};
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -167,6 +168,8 @@ pub enum Notice {
         value: Str,
         consequence: &'static str,
     },
+    /// These are all the levels that are now set at run time, by logger. The driver applies them.
+    LogLevelsChanged(BTreeMap<Str, Str>),
     /// A request of this API was denied, as a whole or in part. It is the request's first denial.
     AccessDenied {
         api: i16,

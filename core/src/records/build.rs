@@ -3,10 +3,9 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
+use bytes::{BufMut, Bytes};
 
 use super::batch::{Batch, CRC_AT, CRC_FROM, HEADER_LEN, Header, TRANSACTIONAL};
-use super::check::check_stored;
 use super::read::{RecordHeaders, StoredRecord};
 use crate::ids::{Epoch, Offset};
 
@@ -217,25 +216,36 @@ pub const EMPTY: Header = Header {
 /// # Panics
 /// If they pass 2 GiB.
 pub fn with_header(header: &Header, packed: &[u8]) -> Batch {
-    let len = i32::try_from(HEADER_LEN - 12 + packed.len()).expect("a batch fits 31 bits");
     let mut out = Vec::with_capacity(HEADER_LEN + packed.len());
-    out.extend_from_slice(&header.base_offset.to_be_bytes());
-    out.extend_from_slice(&len.to_be_bytes());
-    out.extend_from_slice(&header.leader_epoch.to_be_bytes());
-    out.push(2);
-    out.extend_from_slice(&[0; 4]);
-    out.extend_from_slice(&header.attributes.to_be_bytes());
-    out.extend_from_slice(&header.last_offset_delta.to_be_bytes());
-    out.extend_from_slice(&header.base_timestamp.to_be_bytes());
-    out.extend_from_slice(&header.max_timestamp.to_be_bytes());
-    out.extend_from_slice(&header.producer_id.to_be_bytes());
-    out.extend_from_slice(&header.producer_epoch.to_be_bytes());
-    out.extend_from_slice(&header.base_sequence.to_be_bytes());
-    out.extend_from_slice(&header.count.to_be_bytes());
+    out.resize(HEADER_LEN, 0);
     out.extend_from_slice(packed);
-    let crc = crc32c::crc32c(&out[CRC_FROM..]);
-    out[CRC_AT..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
-    check_stored(&out.into()).expect("what was just built is whole")
+    in_place(header, out)
+}
+
+/// As [`with_header`], without a copy: the header replaces the first [`HEADER_LEN`] bytes of `batch`, and the records follow them.
+///
+/// # Panics
+/// If `batch` is shorter than a header, or longer than 2 GiB.
+pub fn in_place(header: &Header, mut batch: Vec<u8>) -> Batch {
+    let len = i32::try_from(batch.len() - 12).expect("a batch fits 31 bits");
+    let mut out = &mut batch[..HEADER_LEN];
+    out.put_i64(header.base_offset);
+    out.put_i32(len);
+    out.put_i32(header.leader_epoch);
+    out.put_i8(2);
+    out.put_u32(0);
+    out.put_i16(header.attributes);
+    out.put_i32(header.last_offset_delta);
+    out.put_i64(header.base_timestamp);
+    out.put_i64(header.max_timestamp);
+    out.put_i64(header.producer_id);
+    out.put_i16(header.producer_epoch);
+    out.put_i32(header.base_sequence);
+    out.put_i32(header.count);
+    let crc = crc32c::crc32c(&batch[CRC_FROM..]);
+    batch[CRC_AT..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
+    let header = Header::parse(&batch).filter(|header| header.last_offset_delta >= 0);
+    Batch::new(header.expect("what was just built is whole"), batch.into())
 }
 
 fn put_bytes(out: &mut Vec<u8>, bytes: Option<&[u8]>) {

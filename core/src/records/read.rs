@@ -140,7 +140,7 @@ impl Iterator for Records {
 }
 
 /// A length-prefixed field: the outer `None` is a malformed one, the inner one is null.
-pub fn field(rest: &mut Bytes) -> Option<Option<Bytes>> {
+fn field(rest: &mut Bytes) -> Option<Option<Bytes>> {
     let len = varint(rest)?;
     if len < 0 {
         return Some(None);
@@ -181,14 +181,15 @@ fn frame(bytes: &[u8]) -> Option<(i64, usize)> {
 }
 
 /// A zig-zag number of variable length; `None` if it is malformed.
-pub fn varint(rest: &mut Bytes) -> Option<i64> {
+fn varint(rest: &mut Bytes) -> Option<i64> {
     let (value, len) = decode_varint(rest)?;
     bytes::Buf::advance(rest, len);
     Some(value)
 }
 
-/// Returns the number and its length.
-fn decode_varint(bytes: &[u8]) -> Option<(i64, usize)> {
+/// Returns the zig-zag number at the start of `bytes`, and its length.
+#[inline]
+pub fn decode_varint(bytes: &[u8]) -> Option<(i64, usize)> {
     let mut value = 0u64;
     for (at, &byte) in bytes.iter().take(10).enumerate() {
         value |= u64::from(byte & 0x7f) << (7 * at);

@@ -206,7 +206,7 @@ fn who_creates_a_topic_is_told_what_holds_for_it() {
 #[test]
 fn what_has_no_effect_is_kept_and_shown() {
     let mut alone = node();
-    for (name, value) in [("preallocate", "TRUE"), ("segment.jitter.ms", "5")] {
+    for (name, value) in [("preallocate", "true"), ("segment.jitter.ms", "5")] {
         assert_eq!(alter(&mut alone, (TOPIC, "t"), SET, name, value), 0);
         let described = describe(&mut alone, (TOPIC, "t"), name);
         assert_eq!(described.value.as_deref(), Some(value));

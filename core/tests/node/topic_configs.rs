@@ -106,7 +106,7 @@ fn what_is_not_built_is_refused_in_so_many_words() {
     for (name, value) in unbuilt {
         let (code, words) = create(&mut alone, "new", name, value);
         assert_eq!(code, ErrorCode::InvalidConfig.code(), "{name}={value}");
-        assert!(words.contains("not supported"), "{words}");
+        assert!(words.contains("does not support"), "{words}");
     }
 }
 

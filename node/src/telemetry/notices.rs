@@ -391,6 +391,16 @@ fn write_notice(note: &Notice) {
             config = format!("{key}={value}"),
             "config has no effect: {consequence}"
         ),
+        Notice::LogLevelsChanged(levels) => {
+            if let Some(apply) = super::APPLY_LOG_LEVELS.get() {
+                apply(levels);
+            }
+            info!(
+                event = "log_levels_changed",
+                ?levels,
+                "log levels changed until the next restart"
+            )
+        }
         Notice::AccessDenied { api, denial } => {
             info!(event = "access_denied", principal = ?denial.principal, host = denial.host.as_str(), operation = ?denial.operation, resource = ?denial.resource, name = ?denial.name, api, "denied a request")
         }

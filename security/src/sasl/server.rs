@@ -19,7 +19,7 @@ use crate::jaas;
 use crate::keys::{ConfigError, Keys, Secret};
 
 /// The same for an unknown user and a wrong password.
-const WRONG_CREDENTIALS: &str = "invalid user name or password";
+const WRONG_CREDENTIALS: &str = "Invalid username or password";
 
 /// The longest message of PLAIN or SCRAM, and the longest user name.
 const MAX_MESSAGE: usize = 8 * 1024;
@@ -103,6 +103,19 @@ pub struct Failure {
     pub reason: String,
     /// The user that the client claimed to be, if it is known.
     pub user: Option<String>,
+}
+
+impl Failure {
+    /// Returns the `error_message` of SaslAuthenticate. For wrong credentials it is Kafka's, which applications match.
+    pub fn message(&self, mechanism: Mechanism) -> String {
+        match mechanism {
+            Mechanism::Scram(_) if self.reason == WRONG_CREDENTIALS => format!(
+                "Authentication failed during authentication due to invalid credentials with SASL mechanism {}",
+                mechanism.name()
+            ),
+            _ => format!("Authentication failed: {}", self.reason),
+        }
+    }
 }
 
 impl From<&str> for Failure {

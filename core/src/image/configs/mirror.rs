@@ -2,6 +2,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
+use alloc::string::String;
 
 use super::topics::{TopicConfig, config};
 use super::values::Kind::{Int, Text};
@@ -60,6 +61,12 @@ pub(super) const MIRROR_CONFIGS: &[TopicConfig] = &[
 /// Returns true if a topic can have this config with this value.
 pub fn is_valid_topic_config(name: &str, value: &str) -> bool {
     check_config(ResourceType::Topic, name, value, FlushPolicy::Sync).is_ok()
+}
+
+/// Returns a topic config's value as this release describes it. Earlier ones kept what was typed, such as the now invalid `compact,`.
+pub fn normalize_topic_config(name: &str, value: &str) -> String {
+    let kind = super::kind_of(ResourceType::Topic, name);
+    kind.map_or_else(|| value.into(), |kind| kind.value_type().normalize(value))
 }
 
 pub(crate) fn is_mirror_config(name: &str) -> bool {

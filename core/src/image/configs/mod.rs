@@ -27,7 +27,7 @@ use topics::{TOPIC_CONFIGS, TopicConfig};
 use values::Kind;
 
 pub(crate) use mirror::is_mirror_config;
-pub use mirror::is_valid_topic_config;
+pub use mirror::{is_valid_topic_config, normalize_topic_config};
 pub use samples::dynamic_configs;
 pub use topics::broker_synonym;
 pub use values::addresses;
@@ -45,6 +45,9 @@ pub enum ResourceType {
     /// A group, by its id.
     Group = 32,
 }
+
+/// The resource type of a broker's log levels. They are not in the metadata, so it is no [`ResourceType`].
+pub(crate) const BROKER_LOGGER: i8 = 8;
 
 impl ResourceType {
     /// The type with this number, if it has configs here.
@@ -64,6 +67,7 @@ pub(crate) enum ConfigSource {
     /// The broker's `server.properties`.
     File = 4,
     Default = 5,
+    Logger = 6,
     ClientMetrics = 7,
     Group = 8,
 }
@@ -90,6 +94,11 @@ pub(crate) struct Described {
 }
 
 impl Described {
+    /// Returns the value that holds, as clients are shown it. The metadata has it as it was typed.
+    pub(crate) fn normalized(&self) -> Option<Str> {
+        Some(self.value_type.normalize(self.value.as_ref()?).into())
+    }
+
     /// Where the value that holds comes from.
     pub(crate) fn source(&self) -> ConfigSource {
         let first = self.values.first();
@@ -420,12 +429,16 @@ pub(crate) fn check_config(
     flush: FlushPolicy,
 ) -> Result<(), String> {
     let kind = kind_of(of, name).ok_or_else(|| match of {
-        ResourceType::Topic => format!("unknown topic config '{name}'"),
-        ResourceType::Group => format!("unknown group config '{name}'"),
-        ResourceType::ClientMetrics => format!("unknown client metrics config '{name}'"),
-        ResourceType::Broker => format!(
-            "'{name}' cannot be changed while the broker runs: set it in server.properties, and restart"
-        ),
+        ResourceType::Topic => format!("Unknown topic config name: {name}"),
+        ResourceType::Group => format!("Unknown group config name: {name}"),
+        ResourceType::ClientMetrics => format!("Unknown client metrics configuration: {name}"),
+        ResourceType::Broker => {
+            let cure = match TOPIC_CONFIGS.iter().find(|it| it.synonyms.contains(&name)) {
+                Some(config) => format!("set {} instead", config.synonyms[0]),
+                None => "set it in server.properties, and restart".into(),
+            };
+            format!("'{name}' cannot be changed while the broker runs: {cure}")
+        }
     })?;
     if value.len() > LONGEST {
         return Err(format!(
@@ -437,9 +450,22 @@ pub(crate) fn check_config(
             "{name}: the value must not contain a NUL character"
         ));
     }
-    let value = value.trim();
-    let fault = kind.fault(value, flush);
-    fault.map_or(Ok(()), |why| Err(format!("{name}={value}: {why}")))
+    let invalid = |value: &str| match kind.fault(value, flush) {
+        Some(why) => Err(format!(
+            "Invalid value {value} for configuration {name}: {why}"
+        )),
+        None => Ok(()),
+    };
+    match kind {
+        Kind::ListOf([_, ..]) if value.trim().is_empty() => Ok(()),
+        Kind::ListOf([_, ..]) => value.split(',').try_for_each(|item| match item.trim() {
+            "" => Err(format!("Configuration '{name}' values must not be empty.")),
+            item => invalid(item),
+        }),
+        // The metadata keeps the text, so each of its items must be valid.
+        Kind::Replicas => invalid(value.trim()),
+        _ => invalid(&kind.value_type().normalize(value)),
+    }
 }
 
 /// Checks all that is set for a resource together.

@@ -40,7 +40,7 @@ pub fn broker_synonym(topic_config: &str) -> Option<&'static str> {
 }
 
 /// The values of `compression.type`.
-const COMPRESSION_TYPES: &[&str] = &["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"];
+const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
 /// What Kafka writes where it means "no limit".
 const MAX: &str = "9223372036854775807";
@@ -50,7 +50,7 @@ const LEVEL: &str = "The level at which the broker recompresses batches if compr
 pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
     config(
         "cleanup.policy",
-        ListOf(&["delete", "compact"]),
+        ListOf(&["compact", "delete"]),
         "delete",
         &["log.cleanup.policy"],
         "delete: remove old segments according to retention.ms and retention.bytes. compact: keep the latest record of each key. A topic can have both.",

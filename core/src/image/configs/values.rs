@@ -1,9 +1,12 @@
 //! How values of configs are written, and which are taken.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt::Display;
 use core::net::IpAddr;
+use core::str::FromStr;
 
 use crate::config::{FlushPolicy, ValueType};
 
@@ -54,46 +57,69 @@ impl Kind {
         }
     }
 
-    /// What is wrong with a value on a node that flushes by `flush`, if anything is.
+    /// Checks a normalised value, or one item of a list, on a node that flushes by `flush`. The reasons are in Kafka's words.
     pub(super) fn fault(&self, value: &str, flush: FlushPolicy) -> Option<String> {
         match self {
-            Self::Number(least) => no_number(value, *least, i64::MAX),
-            Self::Int(least, most) => no_number(value, *least, *most),
-            Self::NonZero(..) if value.parse() == Ok(0) => Some("must not be 0".into()),
-            Self::NonZero(least, most) => no_number(value, *least, *most),
-            Self::Flush(least) => no_number(value, *least, i64::MAX).or_else(|| {
+            Self::Number(min) => check_number(value, "LONG", *min, i64::MAX),
+            Self::NonZero(..) if value.parse() == Ok(0) => Some("Value must not be 0".into()),
+            Self::Int(min, max) | Self::NonZero(min, max) => {
+                check_number(value, "INT", *min as i32, *max as i32)
+            }
+            Self::Flush(min) => check_number(value, "LONG", *min, i64::MAX).or_else(|| {
                 let idle = flush == FlushPolicy::Sync || value.parse() == Ok(i64::MAX);
-                (!idle).then(|| "is not supported on a node with flush=os".into())
+                (!idle).then(|| "A node with flush=os does not support it".into())
             }),
-            Self::Bool => {
-                let known = ["true", "false"].iter().any(|one| is(value, one));
-                (!known).then(|| "must be true or false".into())
-            }
-            Self::Fraction => match value.parse::<f64>() {
-                Ok(number) if (0.0..=1.0).contains(&number) => None,
-                _ => Some("must be a number from 0 to 1".into()),
-            },
-            Self::ListOf([]) => None,
-            Self::ListOf(values) => {
-                let known = |part: &str| part.is_empty() || values.contains(&part);
-                let all = value.split(',').map(str::trim).all(known);
-                (!all).then(|| format!("must be one of {}", values.join(", ")))
-            }
-            Self::OneOf(values) => {
-                (!values.contains(&value)).then(|| format!("must be one of {}", values.join(", ")))
-            }
-            Self::Decimal => match value.parse::<f64>() {
-                Ok(number) if number >= 0.0 => None,
-                _ => Some("must be a number of at least 0".into()),
-            },
-            Self::Text => None,
+            Self::Bool => (!["true", "false"].contains(&value))
+                .then(|| "Expected value to be either true or false".into()),
+            Self::Fraction => check_number(value, "DOUBLE", 0.0, 1.0),
+            Self::Decimal => check_number(value, "DOUBLE", 0.0, f64::INFINITY),
+            Self::ListOf([]) | Self::Text => None,
+            Self::ListOf(values) | Self::OneOf(values) => (!values.contains(&value))
+                .then(|| format!("String must be one of: {}", values.join(", "))),
             Self::Replicas => {
                 let number = |text: &str| text.parse::<u32>().is_ok();
                 let all = value == "*" || pairs(value).all(|(a, b)| number(a) && number(b));
-                (!all).then(|| "must be *, or a list of PARTITION:BROKER".into())
+                (!all).then(|| "Value must be *, or a list of PARTITION:BROKER".into())
             }
             Self::Addresses => addresses(value).err(),
         }
+    }
+}
+
+impl ValueType {
+    /// Returns a value as Kafka describes it: parsed, and printed again. Text that is not of this type is only trimmed.
+    pub(crate) fn normalize(self, value: &str) -> String {
+        let value = value.trim();
+        let printed = match self {
+            Self::Boolean => (["true", "false"].into_iter())
+                .find(|word| value.eq_ignore_ascii_case(word))
+                .map(String::from),
+            Self::Int | Self::Short | Self::Long => {
+                value.parse::<i64>().ok().map(|number| number.to_string())
+            }
+            Self::Double => (value.parse::<f64>().ok())
+                .filter(|number| number.is_finite())
+                .map(java_double),
+            Self::List => {
+                let mut seen = BTreeSet::new();
+                let items = value.split(',').map(str::trim);
+                let items = items.filter(|item| !item.is_empty() && seen.insert(*item));
+                Some(Vec::from_iter(items).join(","))
+            }
+            Self::String | Self::Class | Self::Password => None,
+        };
+        printed.unwrap_or_else(|| value.into())
+    }
+}
+
+/// Formats a number as Java's `Double.toString` does.
+fn java_double(number: f64) -> String {
+    if number == 0.0 || (1e-3..1e7).contains(&number.abs()) {
+        return format!("{number:?}");
+    }
+    match format!("{number:E}") {
+        text if text.contains('.') => text,
+        text => text.replace('E', ".0E"),
     }
 }
 
@@ -123,16 +149,42 @@ pub fn addresses(list: &str) -> Result<BTreeMap<IpAddr, u32>, String> {
     pairs(list).map(read).collect()
 }
 
-fn no_number(value: &str, least: i64, most: i64) -> Option<String> {
-    match value.parse::<i64>() {
-        Ok(number) if number < least => Some(format!("must be at least {least}")),
-        Ok(number) if number > most => Some(format!("must be at most {most}")),
-        Ok(_) => None,
-        Err(_) => Some("must be a number".into()),
+fn check_number<T: FromStr + PartialOrd + Display>(
+    value: &str,
+    type_name: &str,
+    min: T,
+    max: T,
+) -> Option<String> {
+    match value.parse::<T>() {
+        Ok(number) if number < min => Some(format!("Value must be at least {min}")),
+        Ok(number) if number > max => Some(format!("Value must be no more than {max}")),
+        // NaN fails all three comparisons.
+        Ok(number) if number >= min => None,
+        _ => Some(format!("Not a number of type {type_name}")),
     }
 }
 
-/// Kafka reads switches in any case.
-fn is(value: &str, word: &str) -> bool {
-    value.eq_ignore_ascii_case(word)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_printed_as_in_kafka() {
+        for (kind, typed, described) in [
+            (
+                ValueType::List,
+                " compact , delete,compact,",
+                "compact,delete",
+            ),
+            (ValueType::Long, " +0600", "600"),
+            (ValueType::Long, " soon", "soon"),
+            (ValueType::Boolean, "TRUE", "true"),
+            (ValueType::Double, "1", "1.0"),
+            (ValueType::Double, "0.0001", "1.0E-4"),
+            (ValueType::Double, "12500000", "1.25E7"),
+        ] {
+            assert_eq!(kind.normalize(typed), described);
+        }
+        assert!(Kind::Fraction.fault("NaN", FlushPolicy::Sync).is_some());
+    }
 }

@@ -234,10 +234,10 @@ impl Session {
                     None,
                 )
             }
-            Err((reason, error)) => (
+            Err((message, error)) => (
                 SaslAuthenticateResponse {
                     error_code: code.code(),
-                    error_message: Some(format!("Authentication failed: {reason}").into()),
+                    error_message: Some(message.into()),
                     ..Default::default()
                 },
                 Some(error),
@@ -246,7 +246,7 @@ impl Session {
         (Response::SaslAuthenticate(response), error)
     }
 
-    /// Returns the reply and the session's lifetime, or the reason for the client and the error for the log.
+    /// Returns the reply and the session's lifetime, or the message for the client and the error for the log.
     fn step(
         &mut self,
         sasl: &Sasl,
@@ -259,7 +259,7 @@ impl Session {
             .take()
             .ok_or_else(|| (NO_HANDSHAKE.to_owned(), denied(NO_HANDSHAKE)))?;
         let mechanism = exchange.mechanism();
-        let fail = |failure: Failure| (failure.reason.clone(), failed(mechanism, &failure));
+        let fail = |failure: Failure| (failure.message(mechanism), failed(mechanism, &failure));
         let security = policy.security().unwrap_or_default();
         if let Some(id) = policy.cluster_id.get() {
             sasl.server.set_cluster_key(*id);
