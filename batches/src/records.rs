@@ -2,15 +2,15 @@
 
 use std::fmt;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use highwater_core::Offset;
 use highwater_core::records::build::{self, Producer};
-use highwater_core::records::read::{field, varint};
+use highwater_core::records::read::decode_varint;
 use highwater_core::records::{
     Batch, Compression, HEADER_LEN, Header as BatchHeader, check_stored,
 };
 
-use crate::codec::{Unpackable, compressed_batch, unpack};
+use crate::codec::{Unpackable, compressed_batch, pack, unpack};
 
 /// Bytes of unpacked batches to which no more are added.
 const ENOUGH: usize = 1 << 20;
@@ -47,24 +47,6 @@ pub(crate) struct Stored {
     pub(crate) value: Option<Bytes>,
     /// Their number, and each of them.
     headers: Bytes,
-}
-
-impl From<&Record> for Stored {
-    fn from(record: &Record) -> Self {
-        let mut headers = BytesMut::new();
-        put_varint(&mut headers, record.headers.len() as i64);
-        for header in &record.headers {
-            put_field(&mut headers, Some(&header.name));
-            put_field(&mut headers, header.value.as_deref());
-        }
-        Self {
-            offset: record.offset,
-            timestamp: record.timestamp,
-            key: record.key.clone(),
-            value: record.value.clone(),
-            headers: headers.freeze(),
-        }
-    }
 }
 
 /// Why the records of a batch cannot be read.
@@ -120,7 +102,15 @@ impl Records {
 
     /// The same records, in no more memory than their bytes take.
     pub(crate) fn stored(mut self) -> impl Iterator<Item = Result<Stored, Unreadable>> {
-        std::iter::from_fn(move || self.next_with(drop))
+        std::iter::from_fn(move || {
+            self.next_with(0, |record, headers| Stored {
+                offset: record.offset,
+                timestamp: record.timestamp,
+                key: record.key,
+                value: record.value,
+                headers: headers.into_bytes(),
+            })
+        })
     }
 
     /// Returns the next record with only its first `max_headers` headers, because a small batch can decompress to millions of them.
@@ -128,54 +118,84 @@ impl Records {
         &mut self,
         max_headers: usize,
     ) -> Option<Result<Record, Unreadable>> {
-        let mut headers = Vec::new();
-        let stored = self
-            .next_with(|header| headers.extend((headers.len() < max_headers).then_some(header)))?;
-        Some(stored.map(|stored| Record {
-            offset: stored.offset,
-            timestamp: stored.timestamp,
-            key: stored.key,
-            value: stored.value,
-            headers,
-        }))
+        self.next_with(max_headers, |record, _| record)
     }
 
-    /// The next record, whose headers are shown to `each`.
-    fn next_with(&mut self, each: impl FnMut(Header)) -> Option<Result<Stored, Unreadable>> {
+    /// Passes the next record, and all its headers as they are stored, to `convert`.
+    fn next_with<T>(
+        &mut self,
+        max_headers: usize,
+        convert: impl FnOnce(Record, Cursor<'_>) -> T,
+    ) -> Option<Result<T, Unreadable>> {
         if self.left <= 0 {
             return None;
         }
         self.left -= 1;
-        let record = self.one(each);
-        if record.is_none() {
+        let Some((record, headers, len)) = self.decode(max_headers) else {
             self.left = 0;
-        }
-        Some(record.ok_or(Unreadable::Record))
+            return Some(Err(Unreadable::Record));
+        };
+        let converted = convert(record, headers);
+        self.rest.advance(len);
+        Some(Ok(converted))
     }
 
-    fn one(&mut self, mut each: impl FnMut(Header)) -> Option<Stored> {
-        let len = usize::try_from(varint(&mut self.rest)?).ok()?;
-        if len == 0 || len > self.rest.len() {
-            return None;
-        }
-        let mut body = self.rest.split_to(len);
-        let _attributes = body.split_to(1);
-        let timestamp = self.base_timestamp.wrapping_add(varint(&mut body)?);
-        let offset = self.base_offset.checked_add(varint(&mut body)?)?;
-        let (key, value) = (field(&mut body)?, field(&mut body)?);
-        let headers = body.clone();
-        for _ in 0..varint(&mut body)? {
-            let name = field(&mut body)??;
-            let value = field(&mut body)?;
-            each(Header { name, value });
-        }
-        body.is_empty().then_some(Stored {
-            offset,
+    /// Returns the first record of `self.rest`, its stored headers, and its length.
+    fn decode(&self, max_headers: usize) -> Option<(Record, Cursor<'_>, usize)> {
+        let mut all = Cursor {
+            batch: &self.rest,
+            rest: &self.rest,
+        };
+        let mut body = all.field()??;
+        let _attributes = body.rest.split_off_first()?;
+        let timestamp = self.base_timestamp.wrapping_add(body.varint()?);
+        let mut record = Record {
+            offset: self.base_offset.checked_add(body.varint()?)?,
             timestamp: self.append_time.unwrap_or(timestamp),
-            key,
-            value,
-            headers,
-        })
+            key: body.field()?.map(Cursor::into_bytes),
+            value: body.field()?.map(Cursor::into_bytes),
+            headers: Vec::new(),
+        };
+        let headers = body;
+        for _ in 0..body.varint()? {
+            let (name, value) = (body.field()??, body.field()?);
+            if record.headers.len() < max_headers {
+                record.headers.push(Header {
+                    name: name.into_bytes(),
+                    value: value.map(Cursor::into_bytes),
+                });
+            }
+        }
+        let len = self.rest.len() - all.rest.len();
+        body.rest.is_empty().then_some((record, headers, len))
+    }
+}
+
+/// A part of a batch. It borrows, because each [`Bytes`] costs two atomic operations.
+#[derive(Clone, Copy)]
+struct Cursor<'a> {
+    batch: &'a Bytes,
+    rest: &'a [u8],
+}
+
+impl Cursor<'_> {
+    fn varint(&mut self) -> Option<i64> {
+        let (value, len) = decode_varint(self.rest)?;
+        self.rest = &self.rest[len..];
+        Some(value)
+    }
+
+    /// Reads a length, and that many bytes. Returns `Some(None)` for null.
+    fn field(&mut self) -> Option<Option<Self>> {
+        let Ok(len) = usize::try_from(self.varint()?) else {
+            return Some(None);
+        };
+        let rest = self.rest.split_off(..len)?;
+        Some(Some(Self { rest, ..*self }))
+    }
+
+    fn into_bytes(self) -> Bytes {
+        self.batch.slice_ref(self.rest)
     }
 }
 
@@ -206,20 +226,38 @@ pub fn batch(records: &[Record], producer: Producer, codec: Compression) -> Byte
         count,
         ..build::EMPTY
     };
-    let records = records.iter().map(Stored::from);
-    packed(&header, (0..).zip(records)).bytes().clone()
+    // Headers are rare, and may make it grow.
+    let size =
+        |record: &Record| 16 + len_of(record.key.as_deref()) + len_of(record.value.as_deref());
+    let mut out = Vec::with_capacity(HEADER_LEN + records.iter().map(size).sum::<usize>());
+    out.resize(HEADER_LEN, 0);
+    let mut headers = Vec::new();
+    for (delta, record) in (0..).zip(records) {
+        headers.clear();
+        put_varint(&mut headers, record.headers.len() as i64);
+        for header in &record.headers {
+            put_field(&mut headers, Some(&header.name));
+            put_field(&mut headers, header.value.as_deref());
+        }
+        let deltas = [record.timestamp.wrapping_sub(header.base_timestamp), delta];
+        let fields = [record.key.as_deref(), record.value.as_deref()];
+        put_record(&mut out, deltas, fields, &headers);
+    }
+    let batch = match codec {
+        Compression::None => build::in_place(&header, out),
+        _ => build::with_header(&header, &pack(codec, &out[HEADER_LEN..])),
+    };
+    batch.bytes().clone()
 }
 
 /// Builds the batch with this header and these records, each with its offset relative to the first. They are packed as the header
 /// says.
 pub(crate) fn packed(header: &BatchHeader, records: impl Iterator<Item = (i64, Stored)>) -> Batch {
-    let mut plain = BytesMut::new();
-    let mut body = BytesMut::new();
+    let mut plain = Vec::new();
     for (delta, record) in records {
-        body.clear();
-        put_record(&mut body, &record, header.base_timestamp, delta);
-        put_varint(&mut plain, body.len() as i64);
-        plain.put_slice(&body);
+        let deltas = [record.timestamp.wrapping_sub(header.base_timestamp), delta];
+        let fields = [record.key.as_deref(), record.value.as_deref()];
+        put_record(&mut plain, deltas, fields, &record.headers);
     }
     compressed_batch(header, None, &plain)
 }
@@ -262,27 +300,47 @@ pub fn uncompressed(mut batches: Bytes, limit: usize) -> Bytes {
     out.freeze()
 }
 
-fn put_record(body: &mut BytesMut, record: &Stored, base_timestamp: i64, delta: i64) {
-    body.put_i8(0);
-    put_varint(body, record.timestamp.wrapping_sub(base_timestamp));
-    put_varint(body, delta);
-    put_field(body, record.key.as_deref());
-    put_field(body, record.value.as_deref());
-    body.put_slice(&record.headers);
+/// Appends a record. `deltas` are those of its timestamp and its offset, `fields` are its key and value, and `headers` are encoded.
+fn put_record(out: &mut Vec<u8>, deltas: [i64; 2], fields: [Option<&[u8]>; 2], headers: &[u8]) {
+    let field_len = |field| varint_len(length_prefix(field)) + len_of(field);
+    let numbers = varint_len(deltas[0]) + varint_len(deltas[1]);
+    let len = 1 + numbers + field_len(fields[0]) + field_len(fields[1]) + headers.len();
+    put_varint(out, len as i64);
+    // The attributes are unused.
+    out.push(0);
+    deltas.into_iter().for_each(|delta| put_varint(out, delta));
+    fields.into_iter().for_each(|field| put_field(out, field));
+    out.extend_from_slice(headers);
 }
 
-fn put_field(out: &mut BytesMut, field: Option<&[u8]>) {
-    put_varint(out, field.map_or(-1, |field| field.len() as i64));
-    out.put_slice(field.unwrap_or_default());
+fn len_of(field: Option<&[u8]>) -> usize {
+    field.map_or(0, <[u8]>::len)
 }
 
-fn put_varint(out: &mut BytesMut, value: i64) {
-    let mut rest = ((value << 1) ^ (value >> 63)) as u64;
+fn length_prefix(field: Option<&[u8]>) -> i64 {
+    field.map_or(-1, |field| field.len() as i64)
+}
+
+fn put_field(out: &mut Vec<u8>, field: Option<&[u8]>) {
+    put_varint(out, length_prefix(field));
+    out.extend_from_slice(field.unwrap_or_default());
+}
+
+fn zigzag(value: i64) -> u64 {
+    ((value << 1) ^ (value >> 63)) as u64
+}
+
+fn varint_len(value: i64) -> usize {
+    (zigzag(value) | 1).ilog2() as usize / 7 + 1
+}
+
+fn put_varint(out: &mut Vec<u8>, value: i64) {
+    let mut rest = zigzag(value);
     while rest >= 0x80 {
-        out.put_u8(rest as u8 | 0x80);
+        out.push(rest as u8 | 0x80);
         rest >>= 7;
     }
-    out.put_u8(rest as u8);
+    out.push(rest as u8);
 }
 
 #[cfg(test)]
@@ -382,9 +440,9 @@ mod tests {
         };
         // Six bytes are a record with neither key nor value.
         for len in [-1, 0, 5, 7, 8] {
-            let mut records = BytesMut::new();
+            let mut records = Vec::new();
             put_varint(&mut records, len);
-            records.put_slice(&[0, 0, 0, 1, 1, 0, 0]);
+            records.extend([0, 0, 0, 1, 1, 0, 0]);
             let read = Records::of(&build::with_header(&header, &records), 1000);
             let read: Vec<_> = read.expect("it is not packed").collect();
             assert_eq!(read, [Err(Unreadable::Record)], "{len}");

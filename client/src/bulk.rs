@@ -16,6 +16,10 @@ use crate::topics::Topic;
 /// The first version of OffsetFetch that takes several groups (KIP-709).
 const BATCHED_OFFSET_FETCH: i16 = 8;
 
+/// The `timestamp` of ListOffsets that selects the record with the highest timestamp, and its first version (KIP-734).
+const MAX_TIMESTAMP: i64 = -3;
+const MAX_TIMESTAMP_VERSION: i16 = 7;
+
 const GROUPS_PER_REQUEST: usize = 500;
 
 impl Client {
@@ -54,6 +58,26 @@ impl Client {
             (topic.name.to_string(), offsets.collect())
         });
         Ok(topics.collect())
+    }
+
+    /// Returns the highest timestamp in each of these partitions. It leaves out those whose leader does not report one.
+    #[doc(hidden)]
+    pub async fn max_timestamps(&mut self, topic: &str, partitions: &[i32]) -> BTreeMap<i32, i64> {
+        let mut found = BTreeMap::new();
+        for (address, led) in self.by_leader(topic, partitions).await.0 {
+            let is_supported = self.reach(&address).await.is_ok()
+                && self.links[&address].supports::<ListOffsetsRequest>(MAX_TIMESTAMP_VERSION);
+            let request = offsets::request(topic, &led, When::At(MAX_TIMESTAMP));
+            if is_supported
+                && let Ok(pending) = self.send(&address, &request).await
+                && let Ok(response) = self.answer(&address, pending, self.patience).await
+            {
+                let rows = response.topics.iter().flat_map(|topic| &topic.partitions);
+                let known = rows.filter(|row| row.error_code == 0 && row.timestamp >= 0);
+                found.extend(known.map(|row| (row.partition_index, row.timestamp)));
+            }
+        }
+        found
     }
 
     /// Returns the committed offsets of groups that `broker` coordinates, by group. A group with an error is left out.

@@ -11,6 +11,7 @@ use crate::codes::about;
 use crate::connection::Pending;
 use crate::error::Error;
 use crate::io::clock;
+use crate::known_brokers::KnownBrokers;
 use crate::link::{Link, request_error};
 use crate::routing::{CoordinatorKind, Route};
 
@@ -61,6 +62,8 @@ pub struct Client {
     pub(crate) links: BTreeMap<String, Link>,
     /// The address of each broker, as the cluster last said.
     pub(crate) brokers: BTreeMap<i32, String>,
+    /// The same addresses, as any client that shares them has last seen them.
+    pub(crate) known: KnownBrokers,
     /// Who leads which partition.
     pub(crate) leaders: BTreeMap<String, BTreeMap<i32, i32>>,
     /// The ID of each topic, as of the last metadata that had one.
@@ -110,6 +113,7 @@ impl Client {
             expects_somebody: false,
             links: BTreeMap::new(),
             brokers: BTreeMap::new(),
+            known: KnownBrokers::default(),
             leaders: BTreeMap::new(),
             topic_ids: BTreeMap::new(),
             leader_epochs: BTreeMap::new(),
@@ -123,6 +127,11 @@ impl Client {
     /// Makes new connections use TLS, SASL or both.
     pub fn set_security(&mut self, security: ClientSecurity) {
         self.security = security;
+    }
+
+    /// Shares the brokers' addresses with other clients.
+    pub fn set_known_brokers(&mut self, known: KnownBrokers) {
+        self.known = known;
     }
 
     /// From now on it goes on trying although nobody ever answered: somebody may be about to start.
@@ -333,9 +342,13 @@ impl Client {
             return Ok(());
         }
         let link = Link::open(address, &self.name, self.patience, &self.security).await?;
-        self.links.insert(address.to_owned(), link);
-        self.expects_somebody = true;
+        self.add_link(address.to_owned(), link);
         Ok(())
+    }
+
+    pub(crate) fn add_link(&mut self, address: String, link: Link) {
+        self.links.insert(address, link);
+        self.expects_somebody = true;
     }
 
     /// Forgets who leads and who coordinates: it may be others by now.

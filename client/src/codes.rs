@@ -81,7 +81,7 @@ const CODES: &[Code] = &[
     code(37, "INVALID_PARTITIONS", FATAL, "the number of partitions is invalid", "a topic's partition count can only grow"),
     code(38, "INVALID_REPLICATION_FACTOR", FATAL, "the replication factor is invalid", "it cannot exceed the number of live brokers"),
     code(39, "INVALID_REPLICA_ASSIGNMENT", FATAL, "the replica assignment is invalid", "give every partition the same number of distinct, existing brokers"),
-    code(40, "INVALID_CONFIG", FATAL, "the config name or value is invalid", "show all configs to check the name"),
+    code(40, "INVALID_CONFIG", FATAL, "the config name or value is invalid", ""),
     code(41, "NOT_CONTROLLER", RETRIABLE, "the cluster has no active controller", BROKERS),
     code(42, "INVALID_REQUEST", FATAL, "the broker rejected the request as invalid", ""),
     code(44, "POLICY_VIOLATION", FATAL, "a cluster or topic policy forbids this request", "for example, you cannot delete records from a topic with cleanup.policy=compact"),

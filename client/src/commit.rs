@@ -26,6 +26,12 @@ impl Client {
     /// # Errors
     /// If the coordinator does not tell.
     pub async fn committed(&mut self, group: &str) -> Result<Committed, Error> {
+        self.stored_offsets(group).await.map(without_negative)
+    }
+
+    /// As [`Self::committed`], with the negative offsets that some clients commit in order to have none.
+    #[doc(hidden)]
+    pub async fn stored_offsets(&mut self, group: &str) -> Result<Committed, Error> {
         self.fetch_offsets(group, None).await
     }
 
@@ -42,7 +48,8 @@ impl Client {
                 name: topic.as_str().into(),
                 partition_indexes: partitions.clone(),
             });
-        self.fetch_offsets(group, Some(topics.collect())).await
+        let offsets = self.fetch_offsets(group, Some(topics.collect())).await;
+        offsets.map(without_negative)
     }
 
     async fn fetch_offsets(
@@ -61,10 +68,7 @@ impl Client {
             .ask(Whom::Coordinator(group), &what, &request, told)
             .await?;
         let topics = answer.topics.into_iter().map(|topic| {
-            let partitions = topic
-                .partitions
-                .into_iter()
-                .filter(|one| one.committed_offset >= 0);
+            let partitions = topic.partitions.into_iter();
             let offsets = partitions.map(|one| (one.partition_index, one.committed_offset));
             (topic.name.to_string(), offsets.collect())
         });
@@ -125,6 +129,13 @@ impl Client {
             .await?;
         Ok(())
     }
+}
+
+fn without_negative(mut offsets: Committed) -> Committed {
+    for partitions in offsets.values_mut() {
+        partitions.retain(|_, offset| *offset >= 0);
+    }
+    offsets
 }
 
 fn told(answer: &OffsetFetchResponse) -> Verdict {

@@ -8,6 +8,7 @@ use highwater_security::ClientSecurity;
 use crate::client::Client;
 use crate::error::Error;
 use crate::fetcher::Isolation;
+use crate::known_brokers::KnownBrokers;
 use crate::partitioner::Partitioner;
 use crate::produce::Acks;
 
@@ -100,6 +101,9 @@ pub struct Config {
     /// With [`Acks::None`], a send waits until the broker has read the request, so that an exit cannot discard it.
     #[doc(hidden)]
     pub waits_until_read: bool,
+    /// Shared by all clients of this value and of its clones.
+    #[doc(hidden)]
+    pub known_brokers: KnownBrokers,
 }
 
 impl Config {
@@ -129,6 +133,7 @@ impl Config {
             security: ClientSecurity::default(),
             strict_positions: false,
             waits_until_read: false,
+            known_brokers: KnownBrokers::default(),
         }
     }
 
@@ -145,6 +150,7 @@ impl Config {
         )?;
         client.retry_timeout = self.retry_timeout;
         client.set_security(self.security.clone());
+        client.set_known_brokers(self.known_brokers.clone());
         client.insist();
         Ok(client)
     }

@@ -14,6 +14,7 @@ use highwater_core::wire::{Gap, Message, Reader, Request, Str, WireError, Writer
 use highwater_security::tls::{Tls, stream};
 use tokio::sync::oneshot;
 
+use crate::error::Suspect;
 use crate::io::{clock, net, task};
 
 /// Like Kafka's `socket.connection.setup.timeout.ms`. The address of a deleted pod never responds, and only a retry resolves the name again.
@@ -83,6 +84,7 @@ pub struct Connection {
 #[derive(Debug)]
 pub struct Pending<R> {
     version: i16,
+    correlation_id: i32,
     answer: oneshot::Receiver<Bytes>,
     expected: Shared,
     request: PhantomData<fn() -> R>,
@@ -172,13 +174,15 @@ impl Connection {
         let (tell, answer) = oneshot::channel();
         let (bytes, gaps) = self.encode(request, version)?;
         let pieces = pieces(&bytes, &gaps, external)?;
+        let correlation_id = self.next;
         match &mut *lock(&self.expected) {
-            Expected::Answers(answers) => answers.push_back((self.next, tell)),
+            Expected::Answers(answers) => answers.push_back((correlation_id, tell)),
             ended => return Err(ended.lost()),
         }
         self.write(&pieces, limit).await?;
         Ok(Pending {
             version,
+            correlation_id,
             answer,
             expected: Arc::clone(&self.expected),
             request: PhantomData,
@@ -291,7 +295,13 @@ impl<R: Request> Pending<R> {
     /// If it does not come, or is malformed (`InvalidData`): then who answers is no broker, or has a bug.
     pub async fn answer(self, limit: Duration) -> io::Result<R::Response> {
         let expected = self.expected;
-        let lost = |_| lock(&expected).lost();
+        let lost = |_| match lock(&expected).lost() {
+            // Request 0 is ApiVersions, which needs no login.
+            why if why.kind() == ErrorKind::ConnectionReset && self.correlation_id == 1 => {
+                Suspect::MissingLogin.add_to(why)
+            }
+            why => why,
+        };
         let frame = within(limit, async { self.answer.await.map_err(lost) }).await?;
         decode::<R>(frame, self.version).map_err(|error| {
             let name = R::Response::NAME;

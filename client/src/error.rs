@@ -47,6 +47,41 @@ pub enum Error {
     Missing(String),
 }
 
+/// The likely cause of an I/O error. It travels inside the `io::Error`, because callers match on the fields of [`Error`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Suspect {
+    /// The address came from the cluster's metadata.
+    AdvertisedAddress,
+    /// The broker closed a new connection at its first request.
+    MissingLogin,
+}
+
+#[derive(Debug)]
+struct Suspected(Suspect, io::Error);
+
+impl fmt::Display for Suspected {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.1.fmt(f)
+    }
+}
+
+impl std::error::Error for Suspected {}
+
+impl Suspect {
+    pub(crate) fn add_to(self, why: io::Error) -> io::Error {
+        io::Error::new(why.kind(), Suspected(self, why))
+    }
+
+    pub(crate) fn remove(why: io::Error) -> io::Error {
+        why.downcast()
+            .map_or_else(|why| why, |Suspected(_, why)| why)
+    }
+
+    fn of(why: &io::Error) -> Option<Self> {
+        Some(why.get_ref()?.downcast_ref::<Suspected>()?.0)
+    }
+}
+
 impl Error {
     /// Returns [`Error::Refused`] for the operation `what`. An empty message counts as none.
     pub fn refused(what: impl Into<String>, code: i16, said: Option<&str>) -> Self {
@@ -66,7 +101,13 @@ impl Error {
 
     /// Returns a copy, for a failure that several callers wait for.
     pub(crate) fn duplicate(&self) -> Self {
-        let copy = |why: &io::Error| io::Error::new(why.kind(), why.to_string());
+        let copy = |why: &io::Error| {
+            let copy = io::Error::new(why.kind(), why.to_string());
+            match Suspect::of(why) {
+                Some(suspect) => suspect.add_to(copy),
+                None => copy,
+            }
+        };
         match self {
             Self::Unreachable { addresses, why } => Self::Unreachable {
                 addresses: addresses.clone(),
@@ -101,6 +142,25 @@ impl fmt::Display for Error {
             Self::Unreachable { addresses, why } if why.kind() == PROVIDER_UNAVAILABLE => {
                 write!(f, "cannot log in to {addresses}: {why}")
             }
+            Self::Unreachable { addresses, why }
+                if Suspect::of(why) == Some(Suspect::AdvertisedAddress) =>
+            {
+                write!(
+                    f,
+                    "no broker responds at {addresses} ({why}), which the cluster advertises: check that this broker is running, \
+                     and that its advertised.listeners has an address that this machine can reach"
+                )
+            }
+            Self::Unanswered { address, why }
+                if Suspect::of(why) == Some(Suspect::MissingLogin) =>
+            {
+                write!(
+                    f,
+                    "the broker at {address} closed a new connection at its first request, as it does if it requires SASL: set \
+                     security.protocol and sasl.*, which the command line reads from --command-config; if the broker has failed \
+                     instead, the operation may be done even so"
+                )
+            }
             Self::Unreachable { addresses, why } => write!(
                 f,
                 "no broker responds at {addresses} ({why}): check that a broker is running there, or use another address"
@@ -111,7 +171,10 @@ impl fmt::Display for Error {
             ),
             Self::Refused { what, code, said } => {
                 let known = about(*code);
-                let said = said.as_deref().unwrap_or(known.means);
+                // Kafka's stock sentence for an unknown topic seems to blame one broker.
+                let said = said.as_deref();
+                let said = said.filter(|said| !said.starts_with("This server does not host"));
+                let said = said.unwrap_or(known.means);
                 let said = said.trim_end_matches(['.', ' ']);
                 write!(f, "{what}: {said} ({}, {code})", known.name)?;
                 match known.next {

@@ -53,6 +53,7 @@ mod fetcher;
 #[doc(hidden)]
 pub mod health;
 mod io;
+mod known_brokers;
 mod link;
 mod member;
 #[doc(hidden)]
@@ -66,6 +67,8 @@ mod producer;
 mod records;
 mod routing;
 mod share;
+#[doc(hidden)]
+pub mod shell;
 mod subscription;
 mod topics;
 mod transaction;
@@ -95,6 +98,7 @@ pub use self::{
     connection::{Connection, Pending},
     fetch::Fetched,
     fetcher::{Fetcher, Positions},
+    known_brokers::KnownBrokers,
     member::Member,
     offsets::When,
     partitioner::partition_of,

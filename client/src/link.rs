@@ -16,7 +16,7 @@ use highwater_security::sasl::{Login, PROVIDER_UNAVAILABLE};
 
 use crate::addresses;
 use crate::connection::Connection;
-use crate::error::Error;
+use crate::error::{Error, Suspect};
 use crate::io::{clock, entropy, task};
 use crate::versions::version;
 
@@ -39,7 +39,7 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// Connects to `address` and asks for its API versions.
+    /// Connects to `address` and asks for its API versions. An error assumes that the cluster has advertised the address.
     pub(crate) async fn open(
         address: &str,
         client_id: &str,
@@ -58,7 +58,12 @@ impl Link {
             link.authenticate().await?;
             Ok(link)
         });
-        connect.await
+        connect.await.map_err(|error| match error {
+            Error::Unreachable { why, .. } => {
+                unreachable_at(address, Suspect::AdvertisedAddress.add_to(why))
+            }
+            other => other,
+        })
     }
 
     async fn negotiate(

@@ -8,10 +8,11 @@ use highwater_core::wire::generated::{
     metadata_request::MetadataRequestTopic,
 };
 
+use crate::addresses::first_success;
 use crate::client::{Client, UNKNOWN_TOPIC, Whom};
 use crate::codes::about;
-use crate::error::Error;
-use crate::link::unreachable_at;
+use crate::error::{Error, Suspect};
+use crate::link::{Link, unreachable_at};
 
 const LEADERLESS: i16 = 5;
 
@@ -122,28 +123,39 @@ impl Client {
         if let Some(address) = self.links.keys().find(|address| !is_shunned(address)) {
             return Ok(address.clone());
         }
-        let told = self
-            .brokers
-            .values()
-            .filter(|address| !self.bootstrap.contains(address));
-        let mut known: Vec<String> = self.bootstrap.iter().chain(told).cloned().collect();
-        known.sort_by_key(is_shunned);
-        let mut last = None;
-        for address in known {
-            match self.reach(&address).await {
-                Ok(()) => {
-                    // If nobody else is there, they are not waited for again with each request.
-                    self.shunned.take_if(|shunned| *shunned == address);
-                    return Ok(address);
-                }
-                Err(error @ Error::Unreachable { .. }) => last = Some(error),
-                Err(other) => return Err(other),
+        let (address, link) = self.connect_to_any().await?;
+        // If no other broker is up, later requests do not wait for the others again.
+        self.shunned.take_if(|shunned| *shunned == address);
+        self.add_link(address.clone(), link);
+        Ok(address)
+    }
+
+    /// Tries the bootstrap addresses and the known brokers side by side, so that a hung broker does not cost the whole timeout.
+    async fn connect_to_any(&self) -> Result<(String, Link), Error> {
+        let (bootstrap, known) = (&self.bootstrap, self.known.get(&self.bootstrap));
+        let others = known.iter().filter(|address| !bootstrap.contains(address));
+        let mut addresses = Vec::from_iter(bootstrap.iter().chain(others).cloned());
+        // A bootstrap broker that the cluster has listed is probably up. The other listed addresses may be unreachable from here.
+        addresses.sort_by_key(|address| {
+            let is_likely = bootstrap.contains(address) && known.contains(address);
+            (self.shunned.as_ref() == Some(address), !is_likely)
+        });
+        let attempts = addresses.into_iter().map(|address| self.attempt(address));
+        match first_success(Vec::from_iter(attempts)).await {
+            Ok(outcome) => outcome,
+            Err(Error::Unreachable { why, .. }) => {
+                Err(unreachable_at(&bootstrap.join(","), Suspect::remove(why)))
             }
+            Err(other) => Err(other),
         }
-        let Some(Error::Unreachable { why, .. }) = last else {
-            unreachable!("there is at least one address, and none of them answered");
-        };
-        Err(unreachable_at(&self.bootstrap.join(","), why))
+    }
+
+    /// The inner error, such as a wrong password, ends the search, because each broker would repeat it.
+    async fn attempt(&self, address: String) -> Result<Result<(String, Link), Error>, Error> {
+        match Link::open(&address, &self.name, self.patience, &self.security).await {
+            Err(error @ Error::Unreachable { .. }) => Err(error),
+            opened => Ok(opened.map(|link| (address, link))),
+        }
     }
 
     async fn coordinator(&mut self, kind: CoordinatorKind, key: &str) -> Result<String, Error> {
@@ -212,6 +224,8 @@ impl Client {
         self.brokers = brokers
             .map(|one| (one.node_id, host_and_port(&one.host, one.port)))
             .collect();
+        let addresses = self.brokers.values().cloned().collect();
+        self.known.set(&self.bootstrap, addresses);
         let mut is_stale = false;
         for topic in &response.topics {
             let mut led = BTreeMap::new();

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use highwater_core::metadata::ResourceType;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
 use highwater_core::wire::generated::{
     DescribeConfigsRequest, ListPartitionReassignmentsRequest, MetadataRequest,
@@ -15,8 +16,24 @@ const TOPICS_PER_REQUEST: usize = 1_000;
 
 /// Returns all topics, sorted by name, with their partitions in order.
 pub async fn every(client: &mut Client) -> Result<Vec<Topic>, Error> {
+    describe(client, None).await
+}
+
+/// As [`every`], for these topics. One that does not exist has an error code.
+pub async fn named(client: &mut Client, names: &[&str]) -> Result<Vec<Topic>, Error> {
+    let topics = names.iter().map(|name| MetadataRequestTopic {
+        name: Some((*name).into()),
+        ..MetadataRequestTopic::default()
+    });
+    describe(client, Some(topics.collect())).await
+}
+
+async fn describe(
+    client: &mut Client,
+    topics: Option<Vec<MetadataRequestTopic>>,
+) -> Result<Vec<Topic>, Error> {
     let request = MetadataRequest {
-        topics: None,
+        topics,
         allow_auto_topic_creation: false,
         ..MetadataRequest::default()
     };

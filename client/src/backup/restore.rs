@@ -172,6 +172,9 @@ fn select(options: &RestoreOptions, manifest: &mut Manifest, warn: fn(&str)) -> 
                 .extract_if(.., |key, _| RESTORED_TOO.contains(&key.as_str())),
         );
         // A backup of release 0.4.0 has them as the topic inherited them.
+        for (key, value) in &mut topic.configs {
+            *value = highwater_core::metadata::normalize_topic_config(key, value);
+        }
         reconcile_compaction_lags(&mut topic.configs);
         topic.configs.extend(options.config.iter().cloned());
         for (key, value) in topic

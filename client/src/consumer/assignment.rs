@@ -114,7 +114,10 @@ impl Assignment {
     ) {
         let partition = self.partitions.get_mut(key);
         if let Some(partition) = partition.filter(|one| one.fetch_position == from) {
-            partition.buffer.extend(records);
+            match partition.buffer.is_empty() {
+                true => partition.buffer = records.into(),
+                false => partition.buffer.extend(records),
+            }
             partition.fetch_position = next;
         }
     }
@@ -129,7 +132,10 @@ impl Assignment {
         let mut records = Vec::new();
         for partition in self.partitions.values_mut().filter(|one| !one.is_paused) {
             let count = partition.buffer.len().min(max - records.len());
-            records.extend(partition.buffer.drain(..count));
+            match records.is_empty() && count == partition.buffer.len() {
+                true => records = std::mem::take(&mut partition.buffer).into(),
+                false => records.extend(partition.buffer.drain(..count)),
+            }
             if let Some(last) = records.last().filter(|_| count > 0) {
                 partition.consumed = Some(last.offset.saturating_add(1));
                 self.version += 1;

@@ -1,10 +1,12 @@
 //! The part of the consumer's task that loads the committed offsets and fetches records. It never delays a heartbeat.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
-use highwater_core::ErrorCode;
+use highwater_core::{ErrorCode, Offset};
 
 use super::group::on_group_error;
+use super::record::ConsumerRecord;
 use super::state::{Change, Phase, State};
 use crate::assign::Share;
 use crate::background::Monitor;
@@ -12,6 +14,7 @@ use crate::client::Client;
 use crate::commit::Committed;
 use crate::config::OffsetReset;
 use crate::error::Error;
+use crate::fetch::Fetched;
 use crate::fetcher::{Fetcher, Isolation, Positions};
 use crate::offsets::When;
 use crate::routing::CoordinatorKind;
@@ -19,8 +22,11 @@ use crate::routing::CoordinatorKind;
 /// `fetch.max.wait.ms`.
 const FETCH_MAX_WAIT: Duration = Duration::from_millis(500);
 
-/// The records of one response are decoded up to this size, because a small response can decompress to gigabytes.
-const MAX_DECODED_BYTES: usize = 256 << 20;
+/// A partition's records in a response are decoded up to this size, because a small response can decompress to gigabytes.
+const MAX_DECODED_BYTES: usize = 32 << 20;
+
+/// With this much decoded, the other partitions of a response wait until the application has taken it.
+const ENOUGH_DECODED_BYTES: usize = 1 << 20;
 
 enum Job {
     Load(Share),
@@ -32,6 +38,8 @@ struct Fetching<'a> {
     shared: &'a Monitor<State>,
     client: &'a mut Client,
     fetcher: Fetcher,
+    /// The rest of the last response: each partition, the position that it was fetched from, and its batches.
+    undecoded: VecDeque<((String, i32), Offset, Fetched)>,
     /// `Config::strict_positions`.
     is_strict: bool,
     /// The join that produces the assignment.
@@ -53,6 +61,7 @@ pub(super) async fn run(shared: &Monitor<State>, mut client: Client) {
             shared,
             client: &mut client,
             fetcher: Fetcher::new(isolation).with_topic_ids(is_strict),
+            undecoded: VecDeque::new(),
             is_strict,
             join,
         };
@@ -186,24 +195,31 @@ impl Fetching<'_> {
     }
 
     async fn fetch(&mut self, positions: &Positions) -> Result<(), Error> {
-        let fetched = self.fetcher.poll(self.client, positions, FETCH_MAX_WAIT);
-        let fetched = match fetched.await {
-            Err(error)
-                if !self.is_strict && error.code() == Some(ErrorCode::OffsetOutOfRange.code()) =>
-            {
-                return self.reset(positions, error).await;
-            }
-            other => other?,
-        };
-        let mut decoded = Vec::new();
-        let max_bytes = MAX_DECODED_BYTES / fetched.len().max(1);
-        for (topic, fetched) in fetched {
-            let key = (topic, fetched.partition);
-            let Some(&from) = positions.get(&key) else {
-                continue;
+        // A seek or a pause makes fetched batches obsolete.
+        self.undecoded
+            .retain(|(key, from, _)| positions.get(key) == Some(from));
+        if self.undecoded.is_empty() {
+            let fetched = self.fetcher.poll(self.client, positions, FETCH_MAX_WAIT);
+            let out_of_range = Some(ErrorCode::OffsetOutOfRange.code());
+            let fetched = match fetched.await {
+                Err(error) if !self.is_strict && error.code() == out_of_range => {
+                    return self.reset(positions, error).await;
+                }
+                other => other?,
             };
+            for (topic, fetched) in fetched {
+                let key = (topic, fetched.partition);
+                let from = positions.get(&key).copied();
+                self.undecoded.extend(from.map(|from| (key, from, fetched)));
+            }
+        }
+        let (mut decoded, mut bytes) = (Vec::new(), 0);
+        while bytes < ENOUGH_DECODED_BYTES
+            && let Some((key, from, fetched)) = self.undecoded.pop_front()
+        {
             // After an error no other partition advances either, or the error would look obsolete.
-            let records = fetched.first_records(&key.0, from, max_bytes)?;
+            let records = fetched.first_records(&key.0, from, MAX_DECODED_BYTES)?;
+            bytes += records.0.iter().map(ConsumerRecord::memory).sum::<usize>();
             decoded.push((key, from, records));
         }
         self.update(|state| {

@@ -29,6 +29,16 @@ pub struct ConsumerRecord {
     pub headers: Vec<Header>,
 }
 
+impl ConsumerRecord {
+    /// Returns about the bytes of memory that the record takes.
+    pub(super) fn memory(&self) -> usize {
+        let len = |field: &Option<Bytes>| field.as_ref().map_or(0, Bytes::len);
+        let header = |one: &Header| size_of::<Header>() + one.name.len() + len(&one.value);
+        let headers: usize = self.headers.iter().map(header).sum();
+        size_of::<Self>() + len(&self.key) + len(&self.value) + headers
+    }
+}
+
 impl Fetched {
     /// Returns the records from offset `from` on, and the offset to fetch next.
     ///
@@ -64,16 +74,11 @@ impl Fetched {
         from: Offset,
         max_bytes: usize,
     ) -> Result<Offset, Error> {
-        let len = |field: &Option<Bytes>| field.as_ref().map_or(0, Bytes::len);
         let mut bytes = 0;
         self.for_each_record(
             from..Offset::MAX,
             |record| {
-                bytes += size_of::<ConsumerRecord>() + len(&record.key) + len(&record.value);
-                for header in &record.headers {
-                    bytes += size_of::<Header>() + header.name.len() + len(&header.value);
-                }
-                records.push(ConsumerRecord {
+                let record = ConsumerRecord {
                     topic: topic.to_owned(),
                     partition: self.partition,
                     offset: record.offset,
@@ -81,7 +86,9 @@ impl Fetched {
                     key: record.key,
                     value: record.value,
                     headers: record.headers,
-                });
+                };
+                bytes += record.memory();
+                records.push(record);
                 Ok(bytes < max_bytes)
             },
             |why| {

@@ -68,7 +68,10 @@ impl Diagnosis {
 /// Returns the diagnoses, the worst first. Each finding is in exactly one.
 pub fn diagnose(findings: &[Found]) -> Vec<Diagnosis> {
     let (index, mut all) = (Index::of(findings), BTreeMap::new());
-    for found in findings {
+    // Lists are abridged, and the 50 partitions of an internal topic would hide the user's.
+    let mut ordered = Vec::from_iter(findings);
+    ordered.sort_by_key(|found| found.subject.starts_with("__"));
+    for found in ordered {
         let root = std::iter::successors(Some(found), |it| index.cause_of(it)).last();
         let (problem, own) = (
             Problem::of(root.unwrap_or(found).kind),

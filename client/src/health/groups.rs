@@ -46,7 +46,8 @@ impl EpochCommit {
     fn add_all(group: &OffsetFetchResponseGroup, commits: &mut Vec<Self>) {
         for topic in &group.topics {
             let rows = (topic.partitions.iter())
-                .filter(|row| row.error_code == 0 && row.committed_leader_epoch >= 0);
+                .filter(|row| row.error_code == 0 && row.committed_leader_epoch >= 0)
+                .filter(|row| row.committed_offset >= 0);
             commits.extend(rows.map(|row| Self {
                 group: group.group_id.to_string(),
                 topic: topic.name.to_string(),

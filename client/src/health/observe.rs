@@ -94,8 +94,7 @@ pub async fn observe(
 impl Observed {
     /// Asks each bootstrap address for its cluster id.
     pub async fn compare_bootstrap_addresses(&mut self, client: &Client, warn: Warn<'_>) {
-        self.foreign_addresses =
-            bootstrap::foreign_addresses(client, &self.brokers.cluster_id, warn).await;
+        self.foreign_addresses = bootstrap::foreign_addresses(client, &self.brokers, warn).await;
     }
 
     pub(super) fn node_findings(&self) -> Vec<Found> {

@@ -3,10 +3,11 @@
 use highwater_core::finding::{Cause, Kind};
 
 use super::Found;
+use crate::shell::{last_argument, word};
 
 /// Returns the commands in order.
 pub(super) fn commands(found: &Found) -> Vec<String> {
-    let (subject, label) = (&*found.subject, quoted(&found.label()));
+    let (subject, label) = (&*found.subject, word(&found.label()));
     let node = found.node().or(found.broker).unwrap_or(-1);
     // Users choose the names of groups and transactional IDs, but only the last field of a subject has no colon for certain.
     let (before_colon, after_colon) = subject.rsplit_once(':').unwrap_or((subject, subject));
@@ -28,7 +29,7 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
         ],
         Kind::RolledBack => vec![format!("highwater cluster accept-loss {label}")],
         Kind::UnrecoveredCopy => {
-            let path = quoted(&format!("DATA/{subject}"));
+            let path = word(&format!("DATA/{subject}"));
             let remove = match found.cause {
                 Some(Cause::OperatorCopy) => format!("mv {path} SAFE_PLACE    # on node {node}"),
                 _ => format!("highwater cluster quarantine delete {label} --force    # once you have saved the records"),
@@ -39,7 +40,7 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
         Kind::LostReplica => vec![format!("{elect}    # accepts the loss, unless you can put the old disk back")],
         Kind::LostObject => vec![format!("highwater consume {topic} --partition {partition}    # shows where the records end; put the object back, or skip it")],
         Kind::UnrecoveredObjects => vec![
-            format!("highwater topics restore TOPIC --server-config FILE --from {} --as NEW --config retention.ms=-1", quoted(topic_directory(subject))),
+            format!("highwater topics restore TOPIC --server-config FILE --from {} --as NEW --config retention.ms=-1", word(topic_directory(subject))),
             "highwater configs unset broker all remote.log.predecessors    # once that has succeeded for each topic that you need".into(),
         ],
         Kind::GroupBeyondEnd => {
@@ -47,22 +48,21 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
  Some(Cause::OffsetBeyondEnd) => ("end", "stop its consumers first; if producers have written since the loss, use --to start"),
  _ => ("start", "stop its consumers first; they then repeat their input"),
 };
-            let group = quoted(before_colon);
-            vec![format!("highwater groups reset --topic {topic}:{partition} --to {to} {}    # {condition}", positional(&group))]
+            vec![format!("highwater groups reset --topic {topic}:{partition} --to {to} {}    # {condition}", last_argument(before_colon))]
         }
-        Kind::GroupBeforeStart => vec![format!("highwater groups reset --topic {topic}:{partition} --to start {}    # stop its consumers first; or delete the group", positional(&quoted(before_colon)))],
+        Kind::GroupBeforeStart => vec![format!("highwater groups reset --topic {topic}:{partition} --to start {}    # stop its consumers first; or delete the group", last_argument(before_colon))],
         Kind::SkippedRecords => vec![
             format!("highwater configs show topic {topic} --all    # raise retention.ms or retention.bytes"),
-            format!("highwater groups reset --topic {topic}:{partition} --to start {}    # if it has skipped the remaining records too; stop its consumers first", positional(&quoted(before_colon))),
+            format!("highwater groups reset --topic {topic}:{partition} --to start {}    # if it has skipped the remaining records too; stop its consumers first", last_argument(before_colon)),
         ],
-        Kind::StaleGroupEpoch => vec![format!("highwater groups lag {}", positional(&quoted(before_colon)))],
-        Kind::RolledBackProducer => vec![format!("highwater transactions fence {}    # aborts its open transaction, so save those records first", positional(&label))],
+        Kind::StaleGroupEpoch => vec![format!("highwater groups lag {}", last_argument(before_colon))],
+        Kind::RolledBackProducer => vec![format!("highwater transactions fence {}    # aborts its open transaction, so save those records first", last_argument(&found.label()))],
         Kind::HangingTransaction => vec![format!("highwater transactions abort --topic {topic} --partition {partition} --start-offset {after_colon}    # after a restore, save its records first")],
         Kind::NoController => vec!["highwater start FILE    # on each voter that is down".into()],
         Kind::DeadBroker | Kind::SilentVoter => vec![format!("highwater start FILE    # on node {node}; if it is running, read its log")],
         Kind::UnreachableBroker => vec![format!("highwater cluster    # shows the address at which node {node} does not respond")],
         Kind::ForeignNode if found.node().is_none() => {
-            let address = quoted(subject.split(' ').next().unwrap_or_default());
+            let address = word(subject.split(' ').next().unwrap_or_default());
             vec![format!("highwater topics list -b {address}    # shows what that cluster has; take it out of the bootstrap list, or join its node to this cluster")]
         }
         Kind::ForeignNode => vec![format!("cat DATA/__cluster_metadata-0/cluster.id    # compare node {node} with the others, and check its log.dirs")],
@@ -90,22 +90,6 @@ pub(super) fn commands(found: &Found) -> Vec<String> {
 fn topic_directory(directory: &str) -> &str {
     let end = directory.match_indices('/').nth(1);
     end.map_or(directory, |(at, _)| &directory[..=at])
-}
-
-/// Returns `text` as one word of a shell, or `NAME` if it has control characters, on which a terminal acts even within quotes.
-fn quoted(text: &str) -> String {
-    match shlex::try_quote(text) {
-        Ok(word) if !text.contains(char::is_control) => word.into_owned(),
-        _ => "NAME".to_owned(),
-    }
-}
-
-/// Keeps a quoted last argument from being read as an option.
-fn positional(word: &str) -> String {
-    match word.trim_start_matches(['\'', '"']).starts_with('-') {
-        true => format!("-- {word}"),
-        false => word.to_owned(),
-    }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_core::ErrorCode;
-use highwater_core::metadata::is_valid_topic_config;
+use highwater_core::metadata::{is_valid_topic_config, normalize_topic_config};
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::create_topics_request::{
@@ -154,7 +154,7 @@ impl Cluster {
                 let set = set.filter_map(|one| {
                     Some((
                         one.name.as_str().into(),
-                        one.value.as_deref()?.into(),
+                        normalize_topic_config(&one.name, one.value.as_deref()?).into(),
                         one.config_source == SET_ON_TOPIC,
                     ))
                 });

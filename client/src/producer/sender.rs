@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use highwater_core::Offset;
-use highwater_core::wire::Str;
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use highwater_core::wire::generated::produce_response::PartitionProduceResponse;
 use highwater_core::wire::generated::{MetadataRequest, ProduceRequest, ProduceResponse};
+use highwater_core::wire::{Records, Str};
 use tokio::sync::{Semaphore, mpsc};
 
 use super::state::{Attempt, State};
@@ -24,6 +25,9 @@ use crate::produce::{Acks, DUPLICATE_SEQUENCE_NUMBER, encode};
 
 /// A broker recognises a retry only among a producer's last five batches.
 const MAX_IN_FLIGHT: usize = 5;
+
+/// A batch of this size gets a write of its own, which costs less than a copy into the request.
+const MIN_EXTERNAL_BYTES: usize = 64 << 10;
 
 type InFlight = (Pending<ProduceRequest>, Vec<Attempt>);
 
@@ -92,11 +96,14 @@ impl Sender {
             // Batches keep growing while the window is full.
             let slot = window.acquire().await.map_err(|_| stopped())?;
             let attempts = self.next_request().await;
-            let request = self.request(&attempts);
+            let (request, batches) = self.request(&attempts);
+            let batches = Vec::from_iter(batches.iter().map(|batch| &batch[..]));
             let version = link.ready::<ProduceRequest>().await?;
             if self.config.acks == Acks::None {
-                let posted = link.connection.post(&request, version, timeout).await;
-                posted.map_err(failed)?;
+                let posted = link
+                    .connection
+                    .post_with(&request, version, &batches, timeout);
+                posted.await.map_err(failed)?;
                 if self.config.waits_until_read {
                     // A broker reads a connection in order. It closes it after a rejection, which `acks=0` does not report.
                     let _ = link
@@ -112,8 +119,10 @@ impl Sender {
                     }
                 });
             } else {
-                let pending = link.connection.send(&request, version, timeout).await;
-                let in_flight = (pending.map_err(failed)?, attempts);
+                let pending = link
+                    .connection
+                    .send_with(&request, version, &batches, timeout);
+                let in_flight = (pending.await.map_err(failed)?, attempts);
                 sent.send(in_flight).map_err(|_| stopped())?;
                 slot.forget();
             }
@@ -156,12 +165,23 @@ impl Sender {
         }
     }
 
-    fn request(&self, attempts: &[Attempt]) -> ProduceRequest {
+    /// Returns a request, and the batches that its `Records::External` stand for.
+    fn request(&self, attempts: &[Attempt]) -> (ProduceRequest, Vec<Bytes>) {
         let (is_transactional, codec) = (self.transactional_id.is_some(), self.config.compression);
+        let mut external = Vec::new();
+        let mut records = |one: &Attempt| {
+            let batch = encode(&one.records, one.stamp, is_transactional, codec);
+            if batch.len() < MIN_EXTERNAL_BYTES {
+                return batch.into();
+            }
+            let (token, len) = (external.len() as u32, batch.len() as u32);
+            external.push(batch);
+            Records::External { token, len }
+        };
         let topics = attempts.chunk_by(|a, b| a.topic == b.topic).map(|run| {
             let partitions = run.iter().map(|one| PartitionProduceData {
                 index: one.partition,
-                records: Some(encode(&one.records, one.stamp, is_transactional, codec).into()),
+                records: Some(records(one)),
             });
             TopicProduceData {
                 name: run[0].topic.as_str().into(),
@@ -169,13 +189,14 @@ impl Sender {
                 ..TopicProduceData::default()
             }
         });
-        ProduceRequest {
+        let request = ProduceRequest {
             transactional_id: self.transactional_id.clone(),
             acks: self.config.acks as i16,
             timeout_ms: i32::try_from(self.config.request_timeout.as_millis()).unwrap_or(i32::MAX),
             topic_data: topics.collect(),
             ..ProduceRequest::default()
-        }
+        };
+        (request, external)
     }
 }
 
