@@ -25,9 +25,13 @@ def produce(cli: Cli, topic: str, records: list[Message]) -> None:
     cli.run(f"produce {topic} --input json", "".join(f"{json.dumps(record)}\n" for record in records).encode())
 
 
-def orders(numbers: range, minutes_ago: int = 0) -> list[Message]:
+def minutes_ago(minutes: int) -> int:
+    return int(time.time() * 1000) - minutes * 60_000
+
+
+def orders(numbers: range, age_minutes: int = 0) -> list[Message]:
     """Order n is in partition n % 3, and they are 10 ms apart."""
-    start = int(time.time() * 1000) - minutes_ago * 60_000 - 10 * numbers.stop
+    start = minutes_ago(age_minutes) - 10 * numbers.stop
     values = {n: json.dumps({"id": LARGE_ID + n, "item": f"item-{n}", "price": 1.5}).replace("1.5", "1.50") for n in numbers}
     return [{"key": f"order-{n}", "value": value, "partition": n % 3, "timestamp": start + 10 * n} for n, value in values.items()]
 

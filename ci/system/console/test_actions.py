@@ -50,9 +50,9 @@ def test_a_topic_is_created_written_changed_and_deleted(page, cli, topic):
     dialog.get_by_label("Value").fill("soon")
     press(page, "Preview")
     expect(dialog.get_by_role("alert")).to_contain_text("INVALID_CONFIG")
-    dialog.get_by_label("Value").fill("6000000")
+    dialog.get_by_label("Value").fill("100m")
     press(page, "Preview")
-    expect(row(page, "Preview", "retention.ms")).to_have_text(["retention.ms", "5000000", "6000000"])
+    expect(row(page, "Preview", "retention.ms")).to_have_text(["retention.ms", "50000001 h 23 min", "60000001 h 40 min"])
     assert retention()[0]["value"] == "5000000"
     press(page, "Change config")
     eventually("the config changes", lambda: retention()[0]["value"] == "6000000")
@@ -215,3 +215,72 @@ def test_a_read_only_console_offers_no_action(binary, browser, cli):
         expect(page.get_by_role("button")).to_have_count(0)
         expect(page.get_by_role("banner")).to_contain_text("read-only")
         expect(page.get_by_role("banner")).to_contain_text("staging")
+
+
+def test_a_purge_spares_what_another_group_has_not_read(page, cli, topic):
+    cli.run(f"queues create {topic}")
+    cli.run(f"groups reset {topic}-analytics --topic {topic} --to start")
+    cli.run(f"produce {topic}", b"job\n" * 6)
+    cli.run(f"consume {topic} --share {topic} -n 6")
+    page.goto(f"/queue?name={topic}")
+    page.get_by_role("button", name="Purge").click()
+    page.get_by_label("Only the finished jobs").check()
+    press(page, "Preview")
+    expect(page.get_by_role("dialog")).to_contain_text(f"keeps 6 records for the groups that have not read them ({topic}-analytics)")
+    page.get_by_label("to confirm").fill(topic)
+    press(page, "Purge queue")
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    assert cli.run(f"consume {topic}").split() == ["job"] * 6
+
+
+def test_a_queue_that_cannot_be_created_leaves_nothing_behind(page, cli, topic):
+    for label, value, reason in ("Partitions", "2000000", "partitions"), ("Replicas", "9", "only 3"), ("Deliveries", "300", "10"):
+        page.goto("/queues")
+        page.get_by_role("button", name="Create queue").click()
+        page.get_by_label("Name").fill(topic)
+        page.get_by_role("dialog").get_by_label(label).fill(value)
+        press(page, "Create")
+        alert = page.get_by_role("dialog").get_by_role("alert")
+        expect(alert).to_contain_text(reason)
+        expect(alert).not_to_contain_text("--")
+        assert topic not in cli.run("topics list") and cli.json(f"configs show group {topic}") == [[]]
+
+
+def test_a_config_of_all_brokers_is_set_and_removed_on_their_page(page, console, cli):
+    rate = "leader.replication.throttled.rate"
+    page.goto("/")
+    page.get_by_role("link", name="Configs of all brokers").click()
+    page.get_by_role("button", name=f"Change {rate}").click()
+    page.get_by_role("dialog").get_by_label("Value").fill("1GiB")
+    press(page, "Preview")
+    press(page, "Change config")
+    page.goto("/broker?name=1")
+    expect(row(page, "Configs", rate)).to_contain_text([str(2**30), "all-brokers"])
+    expect(page.locator("tr", has_text="Has no effect").get_by_role("button")).to_have_count(0)
+    page.get_by_role("button", name=f"Change {rate}").click()
+    expect(page.get_by_role("dialog")).not_to_contain_text("Remove the override")
+    assert "no override" in console.post("change-config", kind="broker", name=1, config=rate, unset="true").text
+    page.goto("/broker?name=all")
+    page.get_by_role("button", name=f"Change {rate}").click()
+    page.get_by_label("Remove the override").check()
+    press(page, "Preview")
+    press(page, "Change config")
+    eventually("the throttle is gone", lambda: rate not in cli.run("configs show broker all"))
+
+
+def test_a_reset_is_not_offered_for_an_active_group_and_a_lost_response_is_no_failure(page, cli, topic):
+    def preview(group):
+        page.goto(f"/group?name={group}")
+        page.get_by_role("button", name="Reset offsets").click()
+        page.get_by_role("dialog").get_by_role("textbox").first.fill("end")
+        press(page, "Preview")
+
+    preview("shipping")
+    expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("stop its consumers first")
+    expect(page.get_by_role("dialog").get_by_role("button", name="Reset offsets")).to_have_count(0)
+    cli.run(f"groups reset {topic} --topic orders --to start")
+    preview(topic)
+    expect(page.get_by_role("dialog")).to_contain_text("will skip")
+    page.route("**/api/reset-offsets", lambda route: route.abort())
+    press(page, "Reset offsets")
+    expect(page.get_by_role("dialog")).to_contain_text("The change may have been made")

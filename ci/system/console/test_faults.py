@@ -4,6 +4,7 @@ import signal
 
 from playwright.sync_api import expect
 
+from support.cli import Cli
 from support.console import Console, announced, serve, visit
 from support.node import HOST, steady_port
 from support.protocol import Connection
@@ -18,12 +19,16 @@ def test_a_broker_fails_and_returns(page, cluster, cli):
     expect(health).to_have_text("The cluster is healthy")
     cluster.nodes[1].kill()
     expect(health).to_contain_text(re.compile("unhealthy.*Dead brokers: node 1.*Offline partitions: lonely-0.*Under-replicated"))
+    expect(health).to_contain_text("Under-replicated partitions: oddities-0")
+    expect(page.get_by_text("The chart is paused")).to_be_visible()
     expect(stat(page, "Brokers up")).to_have_text("2 of 3")
     expect(row(page, "Brokers", "1").last).to_have_text("fenced")
     with Connection(cluster.nodes[2].port) as broker:
         move = {"name": "lonely", "partitions": [{"partition_index": 1, "replicas": [1]}]}
         succeed(broker, "AlterPartitionReassignments", topics=[move])
     expect(row(page, "Moves", "lonely-1").last).to_have_text("stuck broker 1 is down")
+    page.get_by_role("link", name="What to do about dead brokers").click()
+    expect(page.locator(".manual")).to_contain_text("highwater")
     page.goto("/topic?name=lonely")
     expect(page.get_by_text("1 of 2 partitions are not shown")).to_be_visible()
     page.goto("/groups")
@@ -32,6 +37,19 @@ def test_a_broker_fails_and_returns(page, cluster, cli):
     cluster.nodes[1].start()
     expect(health).to_have_text("The cluster is healthy")
     expect(page.get_by_text("No reassignment is in progress")).to_be_visible()
+
+
+def test_a_queue_that_is_opened_during_an_outage_becomes_one(binary, browser, nodes, tmp_path):
+    node = nodes()
+    Cli(binary, tmp_path, node.address).run("queues create jobs")
+    node.stop()
+    with serve(binary, node.address) as console, visit(browser, console) as page:
+        page.goto("/queue?name=jobs")
+        expect(page.get_by_role("alert")).to_contain_text("The cluster is unreachable")
+        expect(page.get_by_role("button", name="Delete")).to_have_count(0)
+        node.start()
+        expect(page.get_by_role("button", name="Purge")).to_be_visible()
+        expect(page.get_by_role("link", name="Jobs", exact=True)).to_be_visible()
 
 
 def test_the_health_is_unknown_while_the_cluster_hangs(binary, browser, nodes):
@@ -77,10 +95,12 @@ def test_the_buttons_of_a_sandbox_inject_faults(binary, browser):
     with announced(binary, "sandbox", "--topic", "orders:3", "--console", f"{HOST}:0") as console, visit(browser, console) as page:
         page.goto("/faults")
         for fault, state, repair in ("Kill", "killed", "Restart node 1"), ("Isolate", "isolated", "Heal the network"):
-            page.get_by_role("button", name=f"{fault} node 1").click()
+            page.get_by_role("button", name=f"{fault} node 1").dblclick()
             expect(row(page, "Nodes", "1").nth(2)).to_contain_text(state)
+            expect(page.get_by_role("alert")).to_have_count(0)
             page.get_by_role("link", name="Overview").click()
             expect(page.locator("#health")).to_contain_text("Dead brokers: node 1")
+            expect(page.locator("#health")).not_to_contain_text("highwater start")
             page.get_by_role("link", name="Faults").click()
             page.get_by_role("button", name=repair).click()
             expect(row(page, "Nodes", "1").nth(2)).not_to_contain_text(state)

@@ -103,8 +103,34 @@ def test_a_user_without_a_right_can_neither_see_nor_change(page, browser, consol
     expect(page.get_by_role("dialog")).to_contain_text("TOPIC_AUTHORIZATION_FAILED")
     assert "public" in admin("topics list")
     page.keyboard.press("Escape")
+    page.goto("/queues")
+    expect(page.get_by_text("There is no queue that you may describe")).to_be_visible()
+
+
+def test_logging_out_and_the_end_of_a_session_are_reported(page):
+    page.goto("/topics")
+    log_in(page, "reader", PASSWORD)
+    page.route("**/api/logout", lambda route: route.abort(), times=1)
+    page.get_by_role("button", name="Log out").click()
+    expect(page.locator("#toast")).to_contain_text("You are still logged in")
     page.get_by_role("button", name="Log out").click()
     expect(page.get_by_role("heading", name="Log in")).to_be_visible()
+    assert not page.locator("#toast").text_content() and not page.locator(".notice").count()
+    log_in(page, "reader", PASSWORD)
+    expect(page.get_by_role("table", name="Topics")).to_be_visible()
+    page.context.clear_cookies()
+    expect(page.get_by_text("Your session has ended")).to_be_visible()
+
+
+def test_a_queue_without_the_right_to_its_configs_is_not_taken_for_a_group(page, admin):
+    admin("queues create work")
+    admin("users set watcher", b"secret")
+    admin("acls add --principal watcher --operation describe --group work --topic work")
+    admin("acls add --principal watcher --operation describe-configs --group work --deny")
+    page.goto("/queue?name=work")
+    log_in(page, "watcher", "secret")
+    expect(page.get_by_text("It is unknown whether this is a queue")).to_be_visible()
+    expect(page.get_by_role("button", name="Delete")).to_have_count(0)
 
 
 def test_the_api_gives_a_user_only_their_rights(console, admin):
@@ -138,10 +164,13 @@ def test_the_api_gives_a_user_only_their_rights(console, admin):
     assert [admin(command) for command in ("topics describe public secret", "topics list", "groups lag")] == before
 
 
-def test_an_administrator_lists_the_acls(page):
+def test_an_administrator_lists_the_acls(page, admin):
+    admin("acls add --principal other --operation read --topic pay --prefixed")
     page.goto("/acls?q=reader")
     log_in(page, "admin", "admin-secret")
     expect(page.get_by_role("table", name="ACLs")).to_contain_text("User:readerAllowReadTopicpublic*")
+    page.goto("/acls?q=payments")
+    expect(page.get_by_role("table", name="ACLs")).to_contain_text("User:other")
 
 
 def test_nothing_works_without_a_session(console):
@@ -169,6 +198,20 @@ def test_a_revoked_right_leaves_the_cache(console, admin):
 def test_no_login_shares_the_credentials_of_the_file(binary, cluster, admin, admin_file):
     with serve(binary, cluster.address, "--command-config", admin_file, "--no-login") as console:
         assert "secret" in console.get("topics").text
+
+
+def test_the_console_outlives_its_bootstrap_broker(binary, browser, cluster, admin, admin_file):
+    with serve(binary, cluster.nodes[3].address, "--command-config", admin_file) as console, visit(browser, console) as page:
+        assert console.log_in("admin", "admin-secret", SCRAM).get("overview").status == 200
+        cluster.nodes[3].kill()
+        try:
+            # A new session has new clients, as every session has after some minutes.
+            page.goto("/")
+            log_in(page, "admin", "admin-secret")
+            expect(page.locator("#health")).to_contain_text("Dead brokers: node 3")
+        finally:
+            cluster.nodes[3].start()
+        expect(page.locator("#health")).to_have_text("The cluster is healthy")
 
 
 def test_https(binary, browser, cluster, admin, admin_file, tmp_path):

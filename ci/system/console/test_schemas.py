@@ -102,6 +102,10 @@ def test_the_console_produces_with_a_schema_and_decodes_jobs(browser, cli, sandb
         dialog.get_by_label("Key", exact=True).fill("7")
         dialog.get_by_label("Value", exact=True).fill('{"n": 1}')
         screenshot(page, "produce")
+        dialog.get_by_label("Format").select_option("base64")
+        dialog.get_by_role("button", name="Produce").click()
+        expect(dialog.get_by_role("alert")).to_contain_text("A binary value is stored as it is")
+        dialog.get_by_label("Format").select_option("text")
         dialog.get_by_role("button", name="Produce").click()
         expect(page.locator(".record .value")).to_have_text('Task {"n":1}')
         page.goto("/queue?name=tasks&tab=jobs")
@@ -174,6 +178,17 @@ def test_an_unavailable_registry_is_reported_and_no_record_is_skipped(binary, cl
     assert ["value_error" in one for one in found["records"]] == [True, True]
     assert len(asked) == 2 and "/moved" not in paths
     assert len(cli.json(f"consume avro --group g{status}")) == 2
+
+
+def test_the_form_writes_nothing_while_the_registry_fails(binary, browser, cli):
+    with mock_registry(lambda request: (503, None)) as url, serve(binary, cli.bootstrap, "--schema-registry", url) as console:
+        with visit(browser, console) as page:
+            page.goto("/topic?name=avro")
+            page.get_by_role("button", name="Produce", exact=True).click()
+            page.get_by_role("dialog").get_by_label("Value", exact=True).fill('{"id": 1}')
+            page.get_by_role("dialog").get_by_role("button", name="Produce").click()
+            expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("cannot use the schema registry")
+    assert len(cli.json("consume avro")) == 2
 
 
 def test_endless_references_are_limited(cli):

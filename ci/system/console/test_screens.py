@@ -15,6 +15,10 @@ SIZES = {"wide": {"width": 1280, "height": 800}, "narrow": {"width": 390, "heigh
 PAGES = {
     "overview": ("/", ".chart svg"),
     "broker": ("/broker?name=1&q=log", "table"),
+    "all-brokers": ("/broker?name=all&q=throttled", "table"),
+    "change": ("/topic?name=orders&tab=configs&q=retention.ms", "dialog", "text=Change"),
+    "manual": ("/manual?name=dead brokers", ".manual p"),
+    "earlier": ("/topic?name=orders&from=97", "text=Show earlier"),
     "topics": ("/topics?internal=true", "table"),
     "records": ("/topic?name=orders&search=item-14", ".content", ".record summary"),
     "odd-records": ("/topic?name=oddities&from=start", ".content", ".record:nth-child(2) summary"),

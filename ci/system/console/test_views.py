@@ -1,4 +1,5 @@
 """The views, against three nodes."""
+import functools
 import re
 import urllib.parse
 
@@ -131,6 +132,24 @@ def test_the_trend_and_the_throughput_follow_the_traffic(page, console, cli, top
     eventually("the trends show", step, seconds=60, pause=0.2)
     page.goto("/group?name=draining")
     expect(stat(page, "Trend")).to_contain_text(re.compile("catching upabout .* left"))
+
+
+def test_a_reset_is_no_trend(page, console, cli, topic):
+    def is_sampled(lag):
+        return [float(point[1]) for point in console.get("group", name=topic).json["history"]][-3:] == [lag] * 3
+
+    for offset, lag in (10, 270), (70, 90):
+        cli.run(f"groups reset {topic} --topic orders --to {offset}")
+        eventually("the lag has three points", functools.partial(is_sampled, lag), seconds=60, pause=0.2)
+    page.goto(f"/group?name={topic}")
+    expect(stat(page, "Trend")).to_have_text("stopped")
+    cli.run(f"groups delete {topic}")
+
+
+def test_an_unknown_broker_has_no_page(page):
+    page.goto("/broker?name=9")
+    expect(page.get_by_role("alert").first).to_contain_text("no broker 9")
+    expect(page.locator(".stats")).to_have_count(0)
 
 
 def test_long_lists_are_paged_by_the_server(page, console, cli, topic):

@@ -17,8 +17,7 @@ use super::overview::call_sandbox;
 use super::records;
 use super::routes::Call;
 use super::scan::MAX_BATCH_BYTES;
-use super::topics::resource;
-use crate::ops::configs::{self, DELETE, SET, effects};
+use crate::ops::configs;
 use crate::ops::redrive::{self, Redrive};
 use crate::ops::reset::{self, Effect, Movement, Reset, Target};
 use crate::ops::topics::{self, NewTopic};
@@ -131,39 +130,6 @@ pub(super) async fn delete_topic(
         readers.len()
     );
     preview(summary, &["group", "lag"], &readers, &id)
-}
-
-/// A config change counts as destructive, because a shorter retention deletes records.
-pub(super) async fn change_config(Call { client, params, .. }: Call<'_>) -> Outcome {
-    let ((kind, name), config) = (resource(params)?, params.required("config")?);
-    let value = (!params.flag("unset")?).then(|| params.get("value").unwrap_or_default());
-    let confirm = params.get("confirm");
-    let operation = if value.is_some() { SET } else { DELETE };
-    if let Some(harm) = effects::harm((kind, name), config, operation, value) {
-        return Err(ApiError::invalid(harm));
-    }
-    let settings = configs::read(client, kind, name, true).await?;
-    let current = settings.iter().find(|one| one.name == config);
-    let before = json!(current.and_then(|one| one.value.as_ref()));
-    if let Some(confirm) = confirm {
-        check_unchanged(confirm, &before.to_string())?;
-    }
-    configs::change(client, (kind, name), (config, value), confirm.is_none()).await?;
-    if confirm.is_some() {
-        return done(format!("changed {config} of {name}"));
-    }
-    if config.contains("retention") || config.contains("cleanup.policy") {
-        warn("brokers permanently delete the records that the new value does not retain");
-    }
-    let after = value.or_else(|| current?.inherited.as_deref());
-    let after = after.unwrap_or("a default that the broker does not report");
-    let row = json!({"config": config, "before": before, "after": after});
-    preview(
-        format!("a config of {name} will change"),
-        &["config", "before", "after"],
-        &[row],
-        &before.to_string(),
-    )
 }
 
 /// Takes a record in the form of `produce --input json`.
@@ -290,6 +256,17 @@ async fn fingerprint(
     Ok(hasher.finish().to_string())
 }
 
+/// Ends a preview that could not be confirmed, because the coordinator refuses the action while the group has members.
+fn check_stopped(name: &str, group: &groups::Described) -> Result<(), ApiError> {
+    match group.members.len() {
+        0 => Ok(()),
+        count => Err(ApiError::new(
+            StatusCode::CONFLICT,
+            format!("group {name} is active (members: {count}); stop its consumers first"),
+        )),
+    }
+}
+
 /// The confirmed reset sets the offsets that were shown, although a position such as `end` has moved since.
 pub(super) async fn reset_offsets(Call { client, params, .. }: Call<'_>) -> Outcome {
     let name = params.required("name")?;
@@ -317,6 +294,9 @@ pub(super) async fn reset_offsets(Call { client, params, .. }: Call<'_>) -> Outc
     let selections = Vec::from_iter(selection.map_err(ApiError::invalid)?);
     let reset = request(Target::Selected(selections, Movement::To(to)), true);
     let (before, after) = reset::run(client, &reset).await?;
+    if let Ok(described) = groups::describe(client, name).await {
+        check_stopped(name, &described)?;
+    }
     let summary = Effect::read(client, name, &before, &after)
         .await?
         .summary(name);
@@ -397,11 +377,7 @@ pub(super) async fn delete_group(Call { client, params, .. }: Call<'_>) -> Outco
     if let Some(effect) = queues::effect_of_deleting_group(client, name).await {
         warn(&effect);
     }
-    if !group.is_stopped() {
-        warn(
-            "the group has members, so the deletion would fail with NON_EMPTY_GROUP; stop its consumers first",
-        );
-    }
+    check_stopped(name, &group.described)?;
     let offsets = &crate::groups::json::partitions(&group);
     let summary = format!(
         "group {name} will be deleted with its offsets (partitions: {})",

@@ -9,7 +9,7 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 /// The paths that `app.js` has a view for.
 const PAGES: &[&str] = &[
     "/", "/topics", "/topic", "/groups", "/group", "/queues", "/queue", "/broker", "/acls",
-    "/faults",
+    "/faults", "/manual",
 ];
 
 macro_rules! assets {
@@ -33,10 +33,13 @@ const ASSETS: &[(&str, &str, &str)] = assets![
     "groups.js": SCRIPT,
     "icon.svg": "image/svg+xml",
     "json.js": SCRIPT,
+    "manual.js": SCRIPT,
     "overview.js": SCRIPT,
     "records.js": SCRIPT,
     "style.css": "text/css; charset=utf-8",
     "topics.js": SCRIPT,
+    // A symbolic link to the manual's page, because `cargo package` takes no file from outside the package.
+    "troubleshooting.txt": "text/plain; charset=utf-8",
 ];
 
 pub(super) fn respond(request: &Request) -> Response {

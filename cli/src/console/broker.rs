@@ -1,10 +1,11 @@
 //! The view of one broker.
 
+use highwater::http::StatusCode;
 use serde_json::json;
 
 use super::api::{ApiError, Outcome};
 use super::routes::Call;
-use crate::ops::brokers::version;
+use crate::ops::brokers::{self, version};
 use crate::ops::{log_dirs, topics};
 use crate::out::warn;
 
@@ -13,6 +14,11 @@ pub(super) async fn describe(Call { client, params, .. }: Call<'_>) -> Outcome {
         .parsed("name")?
         .ok_or_else(|| ApiError::invalid("a broker needs its ID"))?;
     let topics = topics::every(client).await?;
+    let known = brokers::list(client, &topics).await?;
+    if !known.live.iter().chain(&known.dead).any(|one| one.id == id) {
+        let message = format!("the cluster has no broker {id}");
+        return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+    }
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);
     let replicas = partitions.filter(|one| one.replica_nodes.contains(&id));
     let directories = log_dirs::read(client, id).await;

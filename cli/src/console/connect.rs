@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_client::{Client, ClientSecurity, Error};
+use highwater_client::{Client, ClientSecurity, Error, KnownBrokers};
 use highwater_io_real::clock;
 use highwater_security::sasl::{Login, Mechanism};
 
@@ -34,6 +34,8 @@ pub(super) struct Connector {
     pub(super) mechanisms: Vec<Mechanism>,
     client_id: String,
     security: ClientSecurity,
+    /// Outlasts the clients, so that a new one finds the cluster while its bootstrap brokers are down.
+    known_brokers: KnownBrokers,
 }
 
 /// Returns true if the config has a client certificate, which would be the principal on a listener without SASL.
@@ -70,6 +72,7 @@ impl Connector {
                 .unwrap_or("highwater-console")
                 .to_owned(),
             security: shared.security()?,
+            known_brokers: KnownBrokers::default(),
         })
     }
 
@@ -88,6 +91,7 @@ impl Connector {
     pub(super) fn client(&self) -> Result<Client, Error> {
         let mut client = Client::new(&self.bootstrap, &self.client_id, self.timeout)?;
         client.set_security(self.security.clone());
+        client.set_known_brokers(self.known_brokers.clone());
         Ok(client)
     }
 }

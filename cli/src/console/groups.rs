@@ -198,7 +198,7 @@ pub(super) async fn list(
 
 fn trend(session: &Session, group: &str, lag: Figure) -> Value {
     let lag = lag.exact().filter(|_| lag.age() < MAX_VERDICT_AGE);
-    session.history.borrow().lag(group).trend(lag)
+    session.history.borrow().group(group).trend(lag)
 }
 
 /// Returns `groups describe` with one page of its members and of its partitions, the largest lag first.
@@ -254,8 +254,10 @@ pub(super) async fn describe(
     page["offsets"] = offsets;
     page["members"] = members;
     if group.described.kind == GroupType::Share {
-        // A user who may not describe the group's configs sees a plain share group.
-        page["is_queue"] = json!(queues::is_queue(client, name).await.unwrap_or(false));
+        match queues::is_queue(client, name).await {
+            Ok(is_queue) => page["is_queue"] = is_queue.into(),
+            Err(failure) => page["why_kind_is_unknown"] = ApiError::from(failure).message.into(),
+        }
         let dead_letters = queues::dead_letters(client, name).await;
         page["dead_letter_topic"] = json!(dead_letters.as_ref().map(|one| &one.topic));
         if let Some(dead_letters) = dead_letters {
@@ -266,7 +268,7 @@ pub(super) async fn describe(
     // This adds a point to the history. Its failures and warnings concern the lists.
     let _ = collect_warnings(session.survey()).await;
     page["trend"] = trend(session, name, group.total);
-    page["history"] = session.history.borrow().lag(name).to_json();
+    page["history"] = session.history.borrow().group(name).lag.to_json();
     Ok(page)
 }
 

@@ -13,6 +13,10 @@ const RECENT_SECONDS: u32 = 120;
 const FINE_SECONDS: u32 = 2;
 const COARSE_SECONDS: u32 = 60;
 
+/// A group without members whose offsets move this often, at most this far apart, has consumers that assign their own partitions.
+const CONSUMING_MOVES: u32 = 4;
+const CONSUMING_GAP_SECONDS: u32 = 20;
+
 /// Further groups get no history.
 const MAX_GROUPS: usize = 20_000;
 
@@ -21,9 +25,41 @@ const MAX_GROUPS: usize = 20_000;
 pub(super) struct Series(Vec<(u32, f32)>);
 
 #[derive(Default)]
+pub(super) struct GroupHistory {
+    pub(super) lag: Series,
+    /// At the last sample: the sum of the group's offsets, and whether it had no members.
+    last: Option<(i128, bool)>,
+    /// The times of the first and the last of the recent moves that may have been resets, and their number.
+    moves: (u32, u32, u32),
+}
+
+impl GroupHistory {
+    fn push(&mut self, now: u32, lag: i64, position: i128, is_stopped: bool) {
+        if let Some((before, was_stopped)) = self.last.replace((position, is_stopped)) {
+            let (first, last, count) = self.moves;
+            let is_in_a_row = now.saturating_sub(last) <= CONSUMING_GAP_SECONDS;
+            let has_moved_stopped = position > before && (is_stopped || was_stopped);
+            if has_moved_stopped && is_in_a_row {
+                self.moves = (first, now, count.saturating_add(1));
+            } else if has_moved_stopped || position < before {
+                self.moves = (now, now, 1);
+            }
+        }
+        self.lag.push(now, lag as f32);
+    }
+
+    /// Returns whether a group with this lag is catching up, and in how many seconds. A reset is no progress, so only later points count.
+    pub(super) fn trend(&self, lag: Option<i64>) -> Value {
+        let (first, last, count) = self.moves;
+        let since = if count < CONSUMING_MOVES { last } else { first };
+        self.lag.trend(lag, since)
+    }
+}
+
+#[derive(Default)]
 pub(super) struct History {
     pub(super) throughput: Series,
-    groups: BTreeMap<String, Series>,
+    groups: BTreeMap<String, GroupHistory>,
 }
 
 impl History {
@@ -48,17 +84,23 @@ impl History {
             .filter(|group| !group.lag().is_partial())
         {
             if !self.groups.contains_key(&group.name) && self.groups.len() < MAX_GROUPS {
-                self.groups.insert(group.name.clone(), Series::default());
+                self.groups
+                    .insert(group.name.clone(), GroupHistory::default());
             }
-            if let Some((series, lag)) = self.groups.get_mut(&group.name).zip(group.lag().exact()) {
-                series.push(now, lag as f32);
+            if let Some((history, lag)) = self.groups.get_mut(&group.name).zip(group.lag().exact())
+            {
+                history.push(now, lag, group.position, group.is_stopped);
             }
         }
     }
 
-    pub(super) fn lag(&self, group: &str) -> &Series {
-        static EMPTY: Series = Series(Vec::new());
-        self.groups.get(group).unwrap_or(&EMPTY)
+    pub(super) fn group(&self, name: &str) -> &GroupHistory {
+        static EMPTY: GroupHistory = GroupHistory {
+            lag: Series(Vec::new()),
+            last: None,
+            moves: (0, 0, 0),
+        };
+        self.groups.get(name).unwrap_or(&EMPTY)
     }
 }
 
@@ -96,12 +138,12 @@ impl Series {
     }
 
     /// Returns the change per second of a line through the recent points: 0 if it is within their noise, and `None` if they are too few.
-    fn slope(&self) -> Option<f64> {
+    fn slope(&self, since: u32) -> Option<f64> {
         let end = self.0.last()?.0;
         let recent = self
             .0
             .iter()
-            .filter(|(time, _)| end - time <= RECENT_SECONDS);
+            .filter(|(time, _)| end - time <= RECENT_SECONDS && *time >= since);
         let points =
             Vec::from_iter(recent.map(|&(time, value)| (-f64::from(end - time), f64::from(value))));
         if points.len() < 3 {
@@ -122,9 +164,8 @@ impl Series {
         })
     }
 
-    /// Returns whether a group with this history and this lag is catching up, and in how many seconds.
-    pub(super) fn trend(&self, lag: Option<i64>) -> Value {
-        match (lag, self.slope()) {
+    fn trend(&self, lag: Option<i64>, since: u32) -> Value {
+        match (lag, self.slope(since)) {
             (Some(0), _) => json!({"direction": "caught up"}),
             (None, _) | (_, None) => Value::Null,
             (Some(lag), Some(slope)) if slope < 0.0 => {
@@ -158,7 +199,7 @@ mod tests {
 
     #[test]
     fn the_trend_ignores_the_sawtooth_of_commits() {
-        let direction = |series: Series| series.trend(Some(500))["direction"].clone();
+        let direction = |series: Series| series.trend(Some(500), 0)["direction"].clone();
         assert_eq!(direction(series(300, |time| 100 * (time % 5))), "steady");
         assert_eq!(direction(series(300, |_| 500)), "steady");
         assert_eq!(
@@ -166,12 +207,34 @@ mod tests {
             "falling behind"
         );
         assert_eq!(direction(series(2, |_| 500)), Value::Null);
-        let draining = series(300, |time| 3500 - 10 * time).trend(Some(500));
+        let draining = series(300, |time| 3500 - 10 * time).trend(Some(500), 0);
         assert_eq!(draining["direction"], "catching up");
         assert_eq!(
             draining["seconds_left"].as_f64().map(f64::round),
             Some(50.0)
         );
+    }
+
+    #[test]
+    fn a_reset_is_no_trend_but_consumers_without_a_membership_are() {
+        let direction = |is_stopped, position: fn(u32) -> u32| {
+            let mut history = GroupHistory::default();
+            for time in (0..60).step_by(2) {
+                let lag = 700 - i64::from(position(time));
+                history.push(1_000_000 + time, lag, position(time).into(), is_stopped);
+            }
+            history.trend(Some(100))["direction"].clone()
+        };
+        assert_eq!(
+            direction(true, |time| if time < 30 { 70 } else { 520 }),
+            "steady"
+        );
+        assert_eq!(direction(true, |time| time / 20 * 200), "steady");
+        assert_eq!(
+            direction(false, |time| if time < 30 { 520 } else { 70 }),
+            "steady"
+        );
+        assert_eq!(direction(true, |time| 10 * time), "catching up");
     }
 
     #[test]

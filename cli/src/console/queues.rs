@@ -15,6 +15,7 @@ use crate::ops::queues::create::{self, Create};
 use crate::ops::queues::delete::Deletion;
 use crate::ops::queues::peek::{Job, detach, peek};
 use crate::ops::queues::purge::{self, Purge};
+use crate::ops::share;
 use crate::out::warn;
 
 /// A larger job is shown undecoded, because a whole page of jobs is in memory until their schemas are loaded.
@@ -52,7 +53,10 @@ pub(super) async fn jobs(
             None => row,
         });
     }
-    Ok(json!({"rows": rows, "is_complete": is_complete}))
+    // A purge deletes the record of a job in flight, which stays in the backlog until its worker is done.
+    let progress = share::offsets(client, name).await?;
+    let in_flight = share::total(progress.values().flatten(), |one| one.in_flight);
+    Ok(json!({"rows": rows, "is_complete": is_complete, "in_flight": in_flight}))
 }
 
 /// Reads the parameters as the options of `queues create`, so that both have the same defaults and limits.
@@ -69,12 +73,20 @@ fn options(params: &Params) -> Result<Create, ApiError> {
     matches
         .and_then(|matches| Create::from_arg_matches(&matches))
         .map_err(|error| {
-            ApiError::invalid(
-                match error.get(ContextKind::InvalidValue).zip(error.source()) {
-                    Some((value, why)) => format!("'{value}' is not valid: {why}"),
-                    None => error.kind().to_string(),
-                },
-            )
+            let [option, value] =
+                [ContextKind::InvalidArg, ContextKind::InvalidValue].map(|kind| error.get(kind));
+            ApiError::invalid(match option.zip(value).zip(error.source()) {
+                Some(((option, value), why)) => {
+                    let option = option.to_string();
+                    let field = option
+                        .split(' ')
+                        .next()
+                        .unwrap_or_default()
+                        .replace('-', " ");
+                    format!("'{value}' is not valid for {}: {why}", field.trim())
+                }
+                None => error.kind().to_string(),
+            })
         })
 }
 
@@ -104,7 +116,10 @@ pub(super) async fn purge(Call { client, params, .. }: Call<'_>) -> Outcome {
         force,
         dry_run: confirm.is_none(),
     };
-    let summary = options.summary(&purge::purge(client, &options).await?);
+    let summary = options.summary(
+        &purge::purge(client, &options).await?,
+        "tick the second box",
+    );
     if confirm.is_some() {
         return done(summary);
     }

@@ -10,9 +10,11 @@ use highwater_core::Offset;
 use serde_json::{Value, json};
 
 use super::api::{ApiError, Outcome, PAGE_ROWS, Params, position};
+use super::cursor::Cursor;
 use super::routes::{Call, State};
 use super::scan::Scan;
 use super::schemas::Decoding;
+use super::search::Needle;
 use crate::ops::topics;
 use crate::out::warn;
 use crate::position::{Position, resolve};
@@ -61,16 +63,6 @@ pub(super) fn render(partition: i32, record: &Record, max: usize) -> Value {
     document
 }
 
-/// Parses `PARTITION:OFFSET,...`.
-fn cursor(text: &str) -> Result<BTreeMap<i32, Offset>, ApiError> {
-    let entry = |entry: &str| {
-        let (partition, offset) = entry.split_once(':')?;
-        Some((partition.parse().ok()?, offset.parse().ok()?))
-    };
-    let entries: Option<_> = text.split(',').map(entry).collect();
-    entries.ok_or_else(|| ApiError::invalid("the cursor must be PARTITION:OFFSET,..."))
-}
-
 fn budget(params: &Params) -> Result<u64, ApiError> {
     let budget = params
         .get("budget")
@@ -100,12 +92,15 @@ fn filter(params: &Params) -> Result<Option<Filter>, ApiError> {
 async fn readable(
     client: &mut Client,
     params: &Params,
+    cursor: &mut Cursor,
 ) -> Result<(BTreeMap<i32, Range<Offset>>, i64), ApiError> {
     let topic = params.required("topic")?;
+    let described = client.topic(topic, false).await?;
+    cursor.bind(described.topic_id)?;
     let (count, online) = match params.parsed("partition")? {
         Some(chosen) => (1, client.partitions(topic, &[chosen]).await?),
         None => {
-            let partitions = client.topic(topic, false).await?.partitions;
+            let partitions = described.partitions;
             let online = partitions.iter().filter(|one| !topics::is_offline(one));
             (
                 partitions.len(),
@@ -147,33 +142,41 @@ pub(super) async fn read(
     let (topic, budget, needle) = (
         params.required("topic")?,
         budget(params)?,
-        params.get("search").map(str::to_lowercase),
+        params.get("search").and_then(Needle::new),
     );
     let filter = filter(params)?;
     let from = params.get("from").map(position).transpose()?;
-    let cursor = params.get("cursor").map(cursor).transpose()?;
+    let cursor = Cursor::of(params)?;
     let keeps_newest = needle.is_none()
         && filter.is_none()
         && from == cursor.as_ref().map(|_| Position::When(When::End));
     let permit = state.scans.try_acquire();
     let _permit = permit.map_err(|_| ApiError::busy("searches in progress"))?;
-    let (logs, hidden) = readable(client, params).await?;
     let (is_continued, mut cursor) = (
         cursor.is_some() || from.is_some(),
         cursor.unwrap_or_default(),
     );
+    let (logs, hidden) = readable(client, params, &mut cursor).await?;
     // A partition may have been offline during the earlier requests.
     let new = Vec::from_iter(
         logs.keys()
             .copied()
-            .filter(|partition| !cursor.contains_key(partition)),
+            .filter(|partition| !cursor.offsets.contains_key(partition)),
     );
     if let Some(from) = from.filter(|_| !new.is_empty()) {
-        cursor.extend(resolve(client, topic, &new, from).await?);
+        let resolved = resolve(client, topic, &new, from).await?;
+        cursor.offsets.extend(resolved);
     }
+    let has_earlier = (logs.iter()).any(|(one, log)| cursor.offsets.get(one) > Some(&log.start));
+    let earlier = has_earlier.then(|| cursor.to_string());
     let mut has_skipped = false;
     let ranges = logs.into_iter().map(|(partition, Range { start, end })| {
-        let next = cursor.get(&partition).copied().unwrap_or(0).max(start);
+        let next = cursor
+            .offsets
+            .get(&partition)
+            .copied()
+            .unwrap_or(0)
+            .max(start);
         let newest = if keeps_newest {
             end.saturating_sub(PAGE_ROWS as Offset)
         } else {
@@ -185,18 +188,20 @@ pub(super) async fn read(
     let decoding = state.connector.schemas.decoding(topic);
     let mut scan = list_scan(ranges.collect(), budget, &decoding);
     (scan.keeps_newest, scan.needle, scan.filter) =
-        (keeps_newest, needle.as_deref(), filter.as_ref());
+        (keeps_newest, needle.as_ref(), filter.as_ref());
+    if !keeps_newest {
+        scan.bounds.clone_from(&cursor.bounds);
+    }
     let stopped = scan.run(client, topic).await?;
     // A partition without a leader keeps its place in the cursor.
-    cursor.extend(
-        scan.ranges
-            .iter()
-            .map(|(partition, range)| (*partition, range.start)),
-    );
-    let has_skipped =
-        has_skipped || is_continued && keeps_newest && scan.records > scan.found.len() as u64;
-    let mut page = page(scan, &cursor, hidden, stopped);
+    let starts = scan.ranges.iter().map(|(one, range)| (*one, range.start));
+    cursor.offsets.extend(starts);
+    let passed = scan.tally().records as usize;
+    let mut page = page(scan, cursor, hidden, stopped);
+    let has_skipped = has_skipped || is_continued && keeps_newest && passed > PAGE_ROWS;
     page["has_skipped"] = has_skipped.into();
+    // For `read_older`, after a first request.
+    page["earlier_cursor"] = json!(earlier);
     Ok(page)
 }
 
@@ -210,30 +215,25 @@ pub(super) async fn read_older(
     }: Call<'_>,
 ) -> Outcome {
     let (topic, budget) = (params.required("topic")?, budget(params)?);
-    let (needle, filter) = (params.get("search").map(str::to_lowercase), filter(params)?);
-    let mut cursor = params
-        .get("cursor")
-        .map(cursor)
-        .transpose()?
-        .unwrap_or_default();
+    let (needle, filter) = (params.get("search").and_then(Needle::new), filter(params)?);
+    let mut cursor = Cursor::of(params)?.unwrap_or_default();
     let permit = state.scans.try_acquire();
     let _permit = permit.map_err(|_| ApiError::busy("searches in progress"))?;
-    let (mut ranges, hidden) = readable(client, params).await?;
+    let (mut ranges, hidden) = readable(client, params, &mut cursor).await?;
     for (partition, range) in &mut ranges {
         range.end = cursor
+            .offsets
             .get(partition)
             .map_or(range.end, |end| range.end.min(*end));
     }
     let decoding = state.connector.schemas.decoding(topic);
     let mut scan = list_scan(ranges, budget, &decoding);
-    (scan.needle, scan.filter) = (needle.as_deref(), filter.as_ref());
+    (scan.needle, scan.filter) = (needle.as_ref(), filter.as_ref());
+    scan.bounds.clone_from(&cursor.bounds);
     let stopped = scan.run_backwards(client, topic).await?;
-    cursor.extend(
-        scan.ranges
-            .iter()
-            .map(|(partition, range)| (*partition, range.end)),
-    );
-    Ok(page(scan, &cursor, hidden, stopped))
+    let ends = scan.ranges.iter().map(|(one, range)| (*one, range.end));
+    cursor.offsets.extend(ends);
+    Ok(page(scan, cursor, hidden, stopped))
 }
 
 fn list_scan(
@@ -252,33 +252,28 @@ fn list_scan(
     scan
 }
 
-fn page(
-    scan: Scan<'_, Value>,
-    cursor: &BTreeMap<i32, Offset>,
-    hidden: i64,
-    stopped: Option<&str>,
-) -> Value {
+fn page(scan: Scan<'_, Value>, mut cursor: Cursor, hidden: i64, stopped: Option<&str>) -> Value {
+    let tally = scan.tally();
     if let Some(filter) = scan
         .filter
-        .filter(|_| scan.records > 0 && !scan.has_seen_field)
+        .filter(|_| tally.records > 0 && !scan.has_seen_field)
     {
         warn(&filter.never_seen());
     }
-    let cursor = cursor
-        .iter()
-        .map(|(partition, offset)| format!("{partition}:{offset}"));
+    cursor.bounds.extend(&scan.bounds);
     let left = scan
         .ranges
         .values()
         .map(|range| range.end.saturating_sub(range.start).max(0));
+    let left = left.fold(0, i64::saturating_add);
     json!({
-        "records": Value::from_iter(scan.found.into_values()),
-        "cursor": Vec::from_iter(cursor).join(","),
-        "offsets_left": left.fold(0, i64::saturating_add),
+        "records": scan.into_found(),
+        "cursor": cursor.to_string(),
+        "offsets_left": left,
         "offsets_uncommitted": hidden,
         "stopped": stopped,
-        "scanned_bytes": scan.bytes,
-        "scanned_records": scan.records,
+        "scanned_bytes": tally.bytes,
+        "scanned_records": tally.records,
     })
 }
 
@@ -337,7 +332,7 @@ pub(super) async fn find(
             format!("{topic}-{partition} has no record at offset {offset}: {why}"),
         )
     };
-    scan.found.into_values().next().ok_or_else(missing)
+    scan.into_found().pop().ok_or_else(missing)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use super::api::{ApiError, Outcome, Params};
 use super::connect::Connector;
 use super::server::json_response;
 use super::sessions::{self, Session, Sessions};
-use super::{acls, actions, broker, groups, overview, queues, records, topics};
+use super::{acls, actions, broker, configs, groups, overview, queues, records, topics};
 use crate::out::collect_warnings;
 use crate::sandbox_api;
 
@@ -76,7 +76,7 @@ const ROUTES: &[Route] = routes![
     View GET "/api/topics" ["q", "sort", "page", "internal"] => topics::list,
     View GET "/api/topic" ["name", "page"] => topics::describe,
     View GET "/api/mirror" ["name"] => super::mirror::view,
-    View GET "/api/configs" ["kind", "name"] => topics::configs,
+    View GET "/api/configs" ["kind", "name"] => configs::list,
     View GET "/api/groups" ["q", "sort", "page", "type", "topic"] => groups::list,
     View GET "/api/group" ["name", "page", "members"] => groups::describe,
     View GET "/api/record" ["topic", "partition", "offset"] => records::one,
@@ -87,7 +87,7 @@ const ROUTES: &[Route] = routes![
     View POST "/api/older-records" ["topic", "partition", "cursor", "search", "where", "budget"] => records::read_older,
     Action POST "/api/create-topic" ["name", "partitions", "replicas", "configs"] => actions::create_topic,
     Action POST "/api/delete-topic" ["name", "confirm"] => actions::delete_topic,
-    Action POST "/api/change-config" ["kind", "name", "config", "value", "unset", "confirm"] => actions::change_config,
+    Action POST "/api/change-config" ["kind", "name", "config", "value", "unset", "confirm"] => configs::change,
     Action POST "/api/produce" ["topic", "partition", "record", "key_subject", "value_subject"] => actions::produce,
     Action POST "/api/produce-again" ["topic", "partition", "offset", "confirm"] => actions::produce_again,
     Action POST "/api/reset-offsets" ["name", "topic", "to", "confirm"] => actions::reset_offsets,

@@ -13,7 +13,7 @@ use highwater_io_real::{clock, task};
 
 use super::api::PAGE_ROWS;
 use super::schemas::Decoding;
-use super::search;
+use super::search::Needle;
 use crate::out::warn;
 use crate::schema::Filter;
 
@@ -34,24 +34,57 @@ type Rank = (i64, i32, Offset);
 
 type Render<'a, T> = Box<dyn Fn(i32, &Record) -> T + 'a>;
 
+/// The records that a scan has passed for good. Those that the next page reads again are not among them.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub(super) struct Tally {
+    pub(super) records: u64,
+    pub(super) bytes: u64,
+}
+
+impl Tally {
+    fn of(record: &Record) -> Self {
+        Self {
+            records: 1,
+            bytes: size(record),
+        }
+    }
+
+    fn plus(self, other: Self) -> Self {
+        Self {
+            records: self.records + other.records,
+            bytes: self.bytes + other.bytes,
+        }
+    }
+
+    fn minus(self, other: Self) -> Self {
+        Self {
+            records: self.records - other.records,
+            bytes: self.bytes - other.bytes,
+        }
+    }
+}
+
 pub(super) struct Scan<'a, T> {
     /// What is left to read of each partition. Afterwards each start is the first offset that was neither returned nor ruled out.
     pub(super) ranges: BTreeMap<i32, Range<Offset>>,
-    pub(super) found: BTreeMap<Rank, T>,
-    pub(super) bytes: u64,
-    pub(super) records: u64,
+    /// The timestamp at which each partition continues: no later record ranks before it, in the scan's direction.
+    pub(super) bounds: BTreeMap<i32, i64>,
+    /// Each with its partition's tally before it.
+    found: BTreeMap<Rank, (T, Tally)>,
+    tallies: BTreeMap<i32, Tally>,
+    /// What counts against the budget.
+    bytes: u64,
     pub(super) budget: u64,
     /// Keeps the last page of the ranges instead of the first.
     pub(super) keeps_newest: bool,
-    /// Only records with this text in their key, value or headers match. It is in lower case.
-    pub(super) needle: Option<&'a str>,
+    /// Only records with this text in their key, value or headers match.
+    pub(super) needle: Option<&'a Needle>,
     /// Only records that meet this condition match.
     pub(super) filter: Option<&'a Filter>,
     /// Whether any record had the filter's field.
     pub(super) has_seen_field: bool,
     pub(super) decoding: Option<&'a Decoding>,
     render: Render<'a, T>,
-    highest: BTreeMap<i32, i64>,
     /// The partitions that cannot contribute to this page any more.
     finished: BTreeSet<i32>,
 }
@@ -82,9 +115,10 @@ impl<'a, T> Scan<'a, T> {
     ) -> Self {
         Self {
             ranges,
+            bounds: BTreeMap::new(),
             found: BTreeMap::new(),
+            tallies: BTreeMap::new(),
             bytes: 0,
-            records: 0,
             budget,
             keeps_newest: false,
             needle: None,
@@ -92,9 +126,18 @@ impl<'a, T> Scan<'a, T> {
             has_seen_field: false,
             decoding: None,
             render: Box::new(render),
-            highest: BTreeMap::new(),
             finished: BTreeSet::new(),
         }
+    }
+
+    pub(super) fn tally(&self) -> Tally {
+        let tallies = self.tallies.values().copied();
+        tallies.fold(Tally::default(), Tally::plus)
+    }
+
+    /// Returns the page, oldest first.
+    pub(super) fn into_found(self) -> Vec<T> {
+        self.found.into_values().map(|(found, _)| found).collect()
     }
 
     /// Returns the limit that has stopped the scan early, if any. A partition that fails is left with a warning.
@@ -113,17 +156,21 @@ impl<'a, T> Scan<'a, T> {
             let open = self.ranges.iter().filter(|(partition, range)| {
                 !range.is_empty() && !self.finished.contains(partition)
             });
-            let open = Vec::from_iter(open.map(|(partition, range)| (*partition, range.start)));
+            let bound = |partition| self.bounds.get(partition).copied().unwrap_or(i64::MIN);
+            let open = open.map(|(partition, range)| (bound(partition), *partition, range.start));
+            // A partition that the previous page's budget did not reach comes first.
+            let open = BTreeSet::from_iter(open);
             if open.is_empty() {
                 return Ok(stopped);
             }
-            for (partition, offset) in open {
-                if self.bytes >= self.budget {
+            for next @ (_, partition, offset) in open {
+                if self.finished.contains(&partition) || self.is_for_later_page(next) {
+                    self.finished.insert(partition);
+                    continue;
+                } else if self.bytes >= self.budget {
                     return Ok(Some("budget"));
                 } else if clock::mono() >= deadline {
                     return Ok(Some("time"));
-                } else if self.finished.contains(&partition) {
-                    continue;
                 }
                 let max_bytes = fetch_bytes.min(self.budget - self.bytes) as i32;
                 let fetched = client
@@ -184,7 +231,6 @@ impl<'a, T> Scan<'a, T> {
 
     /// Counts a record against the budget, and returns true if it matches.
     fn examine(&mut self, record: &Record) -> bool {
-        self.records += 1;
         self.bytes += size(record);
         if !self.is_search() {
             return true;
@@ -202,10 +248,10 @@ impl<'a, T> Scan<'a, T> {
             }
         }
         self.needle.is_none_or(|needle| {
-            parts(record).any(|part| search::contains(part, needle))
+            parts(record).any(|part| needle.is_in(part))
                 || decoded
                     .decoded()
-                    .any(|(_, json)| search::contains(json.as_bytes(), needle))
+                    .any(|(_, json)| needle.is_in(json.as_bytes()))
         })
     }
 
@@ -213,31 +259,44 @@ impl<'a, T> Scan<'a, T> {
         self.needle.is_some() || self.filter.is_some()
     }
 
+    fn is_for_later_page(&self, rank: Rank) -> bool {
+        self.found.len() == PAGE_ROWS
+            && !self.keeps_newest
+            && self.found.keys().next_back() < Some(&rank)
+    }
+
     /// Returns false if the record belongs to a later page, as do all after it in its partition.
     fn visit(&mut self, partition: i32, record: &Record) -> bool {
-        let highest = self.highest.entry(partition).or_insert(i64::MIN);
+        let highest = self.bounds.entry(partition).or_insert(i64::MIN);
         *highest = record.timestamp.max(*highest);
         let rank = (*highest, partition, record.offset);
-        let is_full = self.found.len() == PAGE_ROWS;
-        if is_full && !self.keeps_newest && self.found.keys().next_back() < Some(&rank) {
+        if self.is_for_later_page(rank) {
             self.finished.insert(partition);
             return false;
         }
-        let is_match = self.examine(record);
+        let tally = self.tallies.entry(partition).or_default();
+        let before = std::mem::replace(tally, tally.plus(Tally::of(record)));
+        let (is_match, is_full) = (self.examine(record), self.found.len() == PAGE_ROWS);
         if !is_match || is_full && self.keeps_newest && self.found.keys().next() > Some(&rank) {
             return true;
         }
-        self.found.insert(rank, (self.render)(partition, record));
+        self.found
+            .insert(rank, ((self.render)(partition, record), before));
         if is_full && self.keeps_newest {
             self.found.pop_first();
-        } else if is_full && let Some(((_, displaced, offset), _)) = self.found.pop_last() {
+        } else if is_full && let Some((rank, (_, tally))) = self.found.pop_last() {
             // It is in another partition, because this record ranks above all earlier ones of its own.
-            self.finished.insert(displaced);
-            self.ranges
-                .entry(displaced)
-                .and_modify(|range| range.start = offset);
+            self.put_back(rank, tally).start = rank.2;
         }
         true
+    }
+
+    /// Leaves a record that was on the page to the next one. Returns its partition's range, which the caller must extend to it.
+    fn put_back(&mut self, (bound, partition, _): Rank, tally: Tally) -> &mut Range<Offset> {
+        self.finished.insert(partition);
+        self.bounds.insert(partition, bound);
+        self.tallies.insert(partition, tally);
+        self.ranges.entry(partition).or_default()
     }
 }
 
@@ -275,9 +334,10 @@ mod tests {
             [vec![], vec![]],
             0,
         );
+        let (needle, mut searched) = (needle.and_then(Needle::new), 0);
         while ranges.values().any(|range| !range.is_empty()) {
             let mut scan = Scan {
-                needle,
+                needle: needle.as_ref(),
                 ..Scan::new(ranges, budget, |_, _| json!(null))
             };
             for partition in [1, 0] {
@@ -289,8 +349,10 @@ mod tests {
             scan.found
                 .keys()
                 .for_each(|(_, partition, offset)| seen[*partition as usize].push(*offset));
+            searched += scan.tally().records;
             (ranges, pages) = (scan.ranges, pages + 1);
         }
+        assert_eq!(searched, 2 * COUNT as u64, "each record counts once");
         (seen, pages)
     }
 

@@ -64,6 +64,8 @@ pub(super) struct GroupRow {
     unseen: Figure,
     is_rebalancing: bool,
     pub(super) lagging_partitions: usize,
+    /// The sum of its offsets, which shows when they move.
+    pub(super) position: i128,
     /// The partition with the largest lag.
     pub(super) worst: Option<Behind>,
     pub(super) queue: Option<Queue>,
@@ -133,6 +135,7 @@ impl GroupRow {
             Some((_, sum)) => *sum = sum.plus(lag),
             None => self.topics.push((topic.to_owned(), lag)),
         }
+        self.position += i128::from(offset);
         let Some(lag) = lag.value() else {
             return;
         };
@@ -170,9 +173,9 @@ pub(super) async fn read(
             }
         }
     }
-    let ends = offsets(client, &brokers, &topics, When::End).await;
+    let ends = lag::log_offsets(client, &brokers, &topics, When::End).await;
     let mut at = clock::mono();
-    let starts = offsets(client, &brokers, &topics, When::Start).await;
+    let starts = lag::log_offsets(client, &brokers, &topics, When::Start).await;
     let mut rows = Vec::from_iter(topics.iter().map(|topic| topic_row(topic, &starts, &ends)));
     add_sizes(client, &brokers, &topics, &mut rows).await;
     add_mirrors(client, &mut rows, previous).await;
@@ -225,13 +228,14 @@ async fn read_groups(client: &mut Client, broker: i32) -> Result<Vec<(GroupRow, 
         groups::on_broker(client, broker)
             .await?
             .iter()
-            .map(Listed::new),
+            .map(|group| Listed::new(group, broker)),
     );
     let names = |is_share: bool| {
         let chosen = listed.iter().filter(|group| group.is_share() == is_share);
         Vec::from_iter(chosen.map(|group| group.name.as_str()))
     };
-    let running = groups::describe_running(client, broker, &listed).await?;
+    let committing = Vec::from_iter(listed.iter().filter(|group| !group.is_share()));
+    let running = groups::describe_running(client, broker, &committing).await?;
     let mut committed = client.committed_on_broker(broker, &names(false)).await?;
     let shares = share::offsets_on_broker(client, broker, &names(true)).await?;
     let rows = listed.into_iter().map(|group| {
@@ -310,21 +314,6 @@ fn add_lags(
         }
     }
     group
-}
-
-async fn offsets(client: &mut Client, brokers: &[i32], topics: &[Topic], when: When) -> Committed {
-    let mut all = Committed::new();
-    for &broker in brokers {
-        match client.offsets_on_broker(broker, topics, when).await {
-            Ok(found) => found
-                .into_iter()
-                .for_each(|(topic, offsets)| all.entry(topic).or_default().extend(offsets)),
-            Err(error) => warn(&format!(
-                "the offsets on broker {broker} are missing: {error}"
-            )),
-        }
-    }
-    all
 }
 
 fn topic_row(topic: &Topic, starts: &Committed, ends: &Committed) -> TopicRow {

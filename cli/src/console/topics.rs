@@ -1,14 +1,12 @@
-//! The views of topics and of configs.
+//! The views of topics.
 
 use std::cmp::Reverse;
 
-use clap::ValueEnum;
 use serde_json::{Value, json};
 
-use super::api::{ApiError, Outcome, Params};
+use super::api::{ApiError, Outcome};
 use super::routes::Call;
 use super::survey::TopicRow;
-use crate::ops::configs::{self, Kind};
 use crate::ops::{log_dirs, topics};
 
 fn row(topic: &TopicRow) -> Value {
@@ -77,23 +75,4 @@ pub(super) async fn describe(Call { client, params, .. }: Call<'_>) -> Outcome {
         page["mirror"] = mirror;
     }
     Ok(page)
-}
-
-/// Returns the resource that the parameters `kind` and `name` select.
-pub(super) fn resource(params: &Params) -> Result<(Kind, &str), ApiError> {
-    let kind = Kind::from_str(params.required("kind")?, false);
-    let kind = kind.map_err(|_| ApiError::invalid("the kind must be topic, group or broker"))?;
-    Ok((kind, params.required("name")?))
-}
-
-pub(super) async fn configs(Call { client, params, .. }: Call<'_>) -> Outcome {
-    let (kind, name) = resource(params)?;
-    let settings = configs::read_described(client, kind, name).await?;
-    let rows = settings.iter().map(|setting| {
-        let mut row = crate::configs::row(setting);
-        row["description"] = json!(setting.description);
-        row["is_read_only"] = json!(setting.is_read_only);
-        row
-    });
-    Ok(json!({"rows": Value::from_iter(rows)}))
 }

@@ -1,6 +1,6 @@
 // Dialogs for what changes the cluster. The server decides which actions need a preview.
 import { failure, get, post, session, warnings } from "./api.js";
-import { checkbox, field, h, name, navigate, query, select, table } from "./dom.js";
+import { checkbox, currentParams, field, h, name, navigate, notice, query, select, setting, table } from "./dom.js";
 import { count, printable } from "./format.js";
 
 const TOAST_MS = 8000;
@@ -22,8 +22,8 @@ export function actionButton(label, onclick, attributes = {}) {
   return !session.is_read_only && h("button", { type: "button", onclick, ...attributes }, label);
 }
 
-function outcome(response) {
-  const column = (key) => ({ title: key[0].toUpperCase() + key.slice(1), cell: (row) => (row[key] == null ? null : name(row[key])) });
+function outcome(response, cell) {
+  const column = (key) => ({ title: key[0].toUpperCase() + key.slice(1), cell: (row) => (row[key] == null ? null : cell(row[key])) });
   const rows = response.rows ?? [];
   return [
     h("p", { class: "summary" }, printable(response.summary[0].toUpperCase() + response.summary.slice(1)), "."),
@@ -35,9 +35,9 @@ function outcome(response) {
 
 /**
  * Opens a dialog that posts `params(values of its fields)` to `route`. With `confirmLabel` it shows a preview first, and with `typedName`
- * the user must type that name to confirm.
+ * the user must type that name to confirm. `cell` shows a value of the preview.
  */
-function ask({ title, route, fields = [], params = (values) => values, label = "Preview", confirmLabel, typedName, previewsAtOnce, onDone = refreshAll }) {
+function ask({ title, route, fields = [], params = (values) => values, label = "Preview", confirmLabel, typedName, previewsAtOnce, cell = name, onDone = refreshAll }) {
   const result = h("div", { "aria-live": "polite" });
   const submit = h("button", { class: "primary" }, label);
   const cancel = h("button", { type: "button", onclick: () => dialog.close() }, "Cancel");
@@ -63,11 +63,12 @@ function ask({ title, route, fields = [], params = (values) => values, label = "
     cancel.disabled = confirm != null || !confirmLabel;
     try {
       const response = await post(route, { ...params(values), confirm });
-      result.replaceChildren(h("div", {}, outcome(response), typedName && response.confirm != null && field(["Type ", name(typedName), " to confirm"], typed)));
+      result.replaceChildren(h("div", {}, outcome(response, cell), typedName && response.confirm != null && field(["Type ", name(typedName), " to confirm"], typed)));
       setConfirm(response.confirm);
       if (confirm == null) finish(response, values);
     } catch (error) {
-      result.replaceChildren(failure(error));
+      const mayBeDone = error.status === 0 && cancel.disabled;
+      result.replaceChildren(failure(error), mayBeDone ? notice("warn", null, "The change may have been made. Check that before you repeat it.") : "");
       if (!dialog.open) toast(error.message);
       setConfirm(null);
     }
@@ -122,7 +123,7 @@ export function createTopic() {
       field("Name", input("name", { required: true })),
       field("Partitions", input("partitions", number)),
       field("Replicas", input("replicas", number)),
-      field("Configs", textarea("configs", 3, "retention.ms=86400000"), "One NAME=VALUE on each line."),
+      field("Configs", textarea("configs", 3, "retention.ms=1d"), "One NAME=VALUE on each line."),
     ],
     onDone: ({ name }) => navigate(`/topic${query({ name })}`),
   });
@@ -152,7 +153,7 @@ export function purgeQueue(name) {
     route: "purge-queue",
     fields: [
       checkbox("Only the finished jobs, to free their disk space", { name: "finished", value: "true" }),
-      checkbox("Also the records that other groups have not read (--force)", { name: "force", value: "true" }),
+      checkbox("Also the records that other groups have not read", { name: "force", value: "true" }),
     ],
     params: (values) => ({ name, ...values }),
     confirmLabel: "Purge queue",
@@ -173,13 +174,17 @@ export function remove(kind, name) {
   });
 }
 
-export function changeConfig(kind, name, { config, value }) {
+export function changeConfig(kind, name, { config, value, is_own: isOwn }) {
   ask({
     title: `Change ${printable(config)}`,
     route: "change-config",
-    fields: [field("Value", input("value", { value })), checkbox("Remove the override, and use the default", { name: "unset", value: "true" })],
+    fields: [
+      field("Value", input("value", { value }), "A time or a size can have a unit, as in 3d or 10GiB."),
+      isOwn && checkbox("Remove the override", { name: "unset", value: "true" }),
+    ],
     params: (values) => ({ kind, name, config, ...values }),
     confirmLabel: "Change config",
+    cell: (text) => setting(config, text),
   });
 }
 
@@ -194,6 +199,13 @@ function schemaFields(schemas) {
   return [h("div", { class: "encoding" }, control("key", "Key subject"), control("value", "Value subject"), hint), warnings(schemas)];
 }
 
+/** Shows the topic's records after one was produced. A list keeps its filter, and one that follows the topic gets the record by itself. */
+function showRecords(topic) {
+  const { tab = "records", offset, follow } = currentParams();
+  if (tab !== "records" || offset) navigate(`/topic${query({ name: topic })}`);
+  else if (!follow) navigate(location.pathname + location.search);
+}
+
 export async function produce(topic) {
   const schemas = await get("subjects", { topic }).catch((error) => ({ warnings: [`The topic's schemas are unknown: ${error.message}`] }));
   // The button may have been pressed twice meanwhile.
@@ -201,9 +213,10 @@ export async function produce(topic) {
   const header = (line) => {
     const at = line.indexOf("=");
     if (at < 1) throw new Error(`Write the header "${line}" as NAME=VALUE.`);
-    return { name: line.slice(0, at), value: line.slice(at + 1) };
+    return { name: line.slice(0, at).trim(), value: line.slice(at + 1).trim() };
   };
   const params = ({ partition, key, value, headers, encoding, key_subject, value_subject }) => {
+    if (encoding === "base64" && value_subject) throw new Error("A binary value is stored as it is. Clear the value's subject or schema, or choose JSON.");
     const content = { text: { value }, base64: { value_base64: value.trim() }, tombstone: { value: null } }[encoding];
     const record = { key: key || null, ...content, headers: headers.split("\n").filter(Boolean).map(header) };
     return { topic, partition, record: JSON.stringify(record), key_subject, value_subject: encoding === "text" ? value_subject : null };
@@ -223,7 +236,7 @@ export async function produce(topic) {
       field("Partition", input("partition", { type: "number", min: 0, placeholder: "By the key's hash" }), hashHint),
     ],
     params,
-    onDone: () => navigate(`/topic${query({ name: topic })}`),
+    onDone: () => showRecords(topic),
   });
 }
 
@@ -234,7 +247,7 @@ export function produceAgain(topic, { partition, offset }) {
     params: () => ({ topic, partition, offset }),
     confirmLabel: "Produce again",
     previewsAtOnce: true,
-    onDone: () => navigate(`/topic${query({ name: topic })}`),
+    onDone: () => showRecords(topic),
   });
 }
 

@@ -1,10 +1,12 @@
 // The frame of every page: the navigation, the theme and the login. Each view is a function from the URL's parameters to elements.
 import { acls } from "./acls.js";
+import { toast } from "./actions.js";
 import { failure, get, post, session } from "./api.js";
 import { broker } from "./broker.js";
-import { badge, currentParams, empty, field, h, heading, name, navigate, select } from "./dom.js";
+import { badge, currentParams, empty, field, h, heading, name, navigate, notice, select } from "./dom.js";
 import { faults } from "./faults.js";
 import { group, groups, queues } from "./groups.js";
+import { manual } from "./manual.js";
 import { overview } from "./overview.js";
 import { topic, topics } from "./topics.js";
 
@@ -20,10 +22,12 @@ const VIEWS = new Map([
   ["/queue", [group, "/queues"]],
   ["/acls", [acls, "/acls"]],
   ["/faults", [faults, "/faults"]],
+  ["/manual", [manual, "/"]],
 ]);
-const NEEDS_NAME = [broker, topic, group];
+const NEEDS_NAME = [broker, topic, group, manual];
 
 const main = document.querySelector("main");
+let hasSessionEnded = false;
 
 function notFound() {
   return [heading(null, "Page not found"), empty("The console has no page at this address.")];
@@ -31,6 +35,11 @@ function notFound() {
 
 function applyTheme() {
   document.documentElement.dataset.theme = localStorage.getItem("theme") ?? "system";
+}
+
+/** A new page has nothing of the user's left, such as the last toast. */
+function logOut() {
+  post("logout").then(() => location.reload(), (error) => toast(`You are still logged in. ${error.message}`));
 }
 
 function header(current) {
@@ -51,7 +60,7 @@ function header(current) {
       { class: "account" },
       session.is_read_only && badge("warn", "read-only"),
       session.user && name(session.user),
-      session.user && h("button", { onclick: () => post("logout").then(start, start) }, "Log out"),
+      session.user && h("button", { onclick: logOut }, "Log out"),
       select({ "aria-label": "Theme", onchange }, themes, document.documentElement.dataset.theme),
     ),
   ];
@@ -67,6 +76,7 @@ function login() {
     "form",
     { class: "login", onsubmit },
     heading(null, "Log in"),
+    hasSessionEnded && notice("warn", "Your session has ended", "It had timed out or was replaced, your password has changed, or the console was restarted."),
     h("p", { class: "muted" }, "Use your Kafka credentials. You can see and do what your ACLs allow."),
     field("User", h("input", { name: "user", required: true, autocomplete: "username", autocapitalize: "none" })),
     field("Password", h("input", { name: "password", type: "password", required: true, autocomplete: "current-password" })),
@@ -112,7 +122,11 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
   box.focus();
 });
-addEventListener("session-ended", start);
+addEventListener("session-ended", () => {
+  hasSessionEnded = true;
+  toast("");
+  start();
+});
 document.querySelector(".skip").onclick = (event) => {
   event.preventDefault();
   main.focus();

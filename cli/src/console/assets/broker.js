@@ -1,7 +1,7 @@
 // The page of one broker.
 import { get, live } from "./api.js";
 import { configs } from "./configs.js";
-import { heading, name, section, stats, table } from "./dom.js";
+import { h, heading, link, name, section, stats, table } from "./dom.js";
 import { bytes, count } from "./format.js";
 
 function summary(data) {
@@ -19,5 +19,10 @@ function summary(data) {
 }
 
 export function broker({ name }) {
-  return [heading(null, `Broker ${name}`), name !== "all" && live(() => get("broker", { name }), summary), section("Configs", configs("broker", name))];
+  if (name === "all") {
+    const about = h("p", { class: "muted" }, "A value here applies to every broker that has no override of its own, in place of its file's.");
+    return [heading(null, "All brokers"), about, configs("broker", name)];
+  }
+  const shared = h("p", { class: "muted" }, "A change here is an override for this broker. See also the ", link("/broker", { name: "all" }, "configs of all brokers"), ".");
+  return [heading(null, `Broker ${name}`), live(() => get("broker", { name }), summary), section("Configs", shared, configs("broker", name))];
 }

@@ -1,5 +1,5 @@
 // Builds the page. Every string becomes a text node, and the content security policy rejects the APIs that parse HTML.
-import { count, printable } from "./format.js";
+import { configValue, count, printable } from "./format.js";
 
 const HANDLERS = ["onclick", "oninput", "onchange", "onsubmit"];
 
@@ -51,13 +51,20 @@ export function withParams(changes) {
 }
 
 export function navigate(url) {
-  if (url !== location.pathname + location.search) history.pushState(null, "", url);
+  // Either way the entry loses its state, so that the view is loaded again.
+  history[url === location.pathname + location.search ? "replaceState" : "pushState"](null, "", url);
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
 /** Shows a name that another user has chosen. */
 export function name(text) {
   return h("bdi", {}, printable(text));
+}
+
+/** Shows the value of a config, and below it what that is in a readable unit. */
+export function setting(config, value) {
+  const readable = configValue(config, value);
+  return value == null ? null : [name(value), readable && h("small", { class: "about" }, readable)];
 }
 
 export function link(path, params, text = params.name) {

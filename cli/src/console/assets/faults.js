@@ -8,13 +8,18 @@ const DELAY_MS = 200;
 export function faults() {
   if (!session.is_sandbox) return [heading(null, "Faults"), empty("Only a sandbox has faults.", null, "highwater sandbox --console 127.0.0.1:8080")];
   const problem = h("div");
+  let isBusy = false;
   const inject = async (fault, params) => {
+    if (isBusy) return;
+    isBusy = true;
     problem.replaceChildren();
     await post("fault", { fault, ...params }).then(({ summary }) => toast(summary), (error) => problem.append(failure(error)));
+    isBusy = false;
     refreshAll();
   };
   const nodeButtons = ({ id, running }) => {
-    const button = (label, fault, params) => actionButton(label, () => inject(fault, params), { class: "small", "aria-label": `${label} node ${id}` });
+    // The second click of a double click would repeat the fault, or hit the button that undoes it.
+    const button = (label, fault, params) => actionButton(label, ({ detail }) => detail < 2 && inject(fault, params), { class: "small", "aria-label": `${label} node ${id}` });
     return h(
       "div",
       { class: "buttons" },

@@ -38,6 +38,19 @@ export function duration(ms) {
   return minutes ? `${minutes} min ${seconds % 60} s` : `${seconds} s`;
 }
 
+const UNIT_MS = new Map([["ms", 1], ["seconds", 1000], ["minutes", 60_000], ["hours", 3_600_000]]);
+
+/** Returns a config's time or size in a readable unit, or null. The last word of its name is its unit. */
+export function configValue(config, value) {
+  const unit = config.split(".").at(-1);
+  if (!UNIT_MS.has(unit) && unit !== "bytes") return null;
+  if (value === "9223372036854775807" || (value === "-1" && /retention\.\w+$/.test(config))) return "no limit";
+  if (!/^\d+$/.test(value)) return null;
+  if (unit === "bytes") return bytes(value);
+  const ms = value * UNIT_MS.get(unit);
+  return ms < 60_000 ? `${ms / 1000} s` : duration(ms);
+}
+
 /** Returns a time in UTC, as the field "From" accepts it, or the number itself if it is no date. */
 export function time(ms) {
   const date = new Date(Number(ms));

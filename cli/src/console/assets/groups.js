@@ -1,10 +1,10 @@
 // The lists of groups and of queues, and the page of one group. A queue is a share group.
 import { actionButton, createQueue, purgeQueue, redrive, remove, resetOffsets } from "./actions.js";
-import { get, live, session } from "./api.js";
+import { get, live, REFRESH_MS, repeat, session } from "./api.js";
 import { chart } from "./chart.js";
 import { configs } from "./configs.js";
 import {
-  badge, currentParams, empty, filterBox, h, heading, link, name, notice, numberColumn, pager, section, select, setsParam, stats, table, tabs,
+  badge, currentParams, empty, filterBox, h, heading, link, name, notice, numberColumn, pager, patch, section, select, setsParam, stats, table, tabs,
 } from "./dom.js";
 import { short } from "./fields.js";
 import { bounded, count, duration } from "./format.js";
@@ -40,8 +40,9 @@ function nothingListed({ type, topic }, { has_all_groups }) {
   const bootstrap = `-b ${session.bootstrap.split(",")[0]}`;
   if (q || chosen) return empty("No group matches.");
   if (topic) return empty("No group has offsets in this topic.");
-  if (type) return empty("No queues yet.", "A queue is a topic that a share group reads. Create one:", `highwater queues create jobs ${bootstrap}`);
-  return empty("No groups yet.", "A group appears when its first consumer joins:", `highwater consume TOPIC --group NAME ${bootstrap}`);
+  const none = (kind) => (session.user ? `There is no ${kind} that you may describe.` : `No ${kind}s yet.`);
+  if (type) return empty(none("queue"), "A queue is a topic that a share group reads. Create one:", `highwater queues create jobs ${bootstrap}`);
+  return empty(none("group"), "A group appears when its first consumer joins:", `highwater consume TOPIC --group NAME ${bootstrap}`);
 }
 
 /** `fixed` limits the list to a `type` or to the readers of a `topic`. */
@@ -53,7 +54,7 @@ export function groupList(fixed) {
     { title: "State", isMinor: true, cell: state },
     !isQueues && !fixed.topic && { title: "Topics", isMinor: true, cell: topicLinks },
     numberColumn(isQueues ? "Backlog" : "Lag", "lag", { sort: "lag", cell: (row) => bounded(count(row.lag), row.lag_bound) }),
-    isQueues && numberColumn("In flight", "in_flight"),
+    isQueues && numberColumn("In flight", "in_flight", { isMinor: true }),
     isQueues && numberColumn("Delayed", "delayed", { isMinor: true }),
     isQueues && numberColumn("Waiting dead letters", "waiting_dead_letters"),
     { title: "Time behind", isNumber: true, isMinor: isQueues, cell: age },
@@ -88,9 +89,9 @@ function offsets(data) {
     numberColumn(isShare ? "Start offset" : "Committed", "committed", { isMinor: true, cell: next }),
     numberColumn("End offset", "end", { isMinor: true }),
     numberColumn(isShare ? "Backlog" : "Lag", "lag", { cell: (row) => bounded(count(row.lag), row.lag_bound) }),
-    { title: "Time behind", isNumber: true, cell: age },
-    isShare && numberColumn("In flight", "in_flight"),
-    isShare && numberColumn("Delayed", "delayed"),
+    { title: "Time behind", isNumber: true, isMinor: isShare, cell: age },
+    isShare && numberColumn("In flight", "in_flight", { isMinor: true }),
+    isShare && numberColumn("Delayed", "delayed", { isMinor: true }),
     isShare && numberColumn("Redeliveries", "redeliveries", { isMinor: true }),
     isShare && numberColumn("Dead letters so far", "dead_letters", { isMinor: true }),
     isShare && numberColumn("Pending dead letters", "pending_dead_letters"),
@@ -139,7 +140,8 @@ function progress(data) {
   ];
 }
 
-function jobs({ rows, is_complete }, queue) {
+function jobs({ rows, is_complete, in_flight }, queue) {
+  if (rows.length === 0 && in_flight > 0) return empty("No job can be shown.", `In flight: ${count(in_flight)}. A purged job counts until its worker is done with it.`);
   if (rows.length === 0) return empty(is_complete ? "The queue has no unfinished jobs." : "The available partitions have no unfinished jobs.");
   const columns = [
     { title: "Job", cell: ({ partition, offset }) => link("/topic", { name: queue, partition, offset }, `${partition} @ ${offset}`) },
@@ -159,18 +161,26 @@ export function group({ name, tab, page, members }) {
     ["configs", () => configs("group", name)],
   ]);
   const chosen = views.has(tab) ? tab : "progress";
-  const top = ({ is_queue: isQueue }) => [
+  const top = ({ is_queue: isQueue, why_kind_is_unknown: why }) => [
     heading(
-      isQueue ? "Queue" : "Group",
+      isQueue ? "Queue" : why ? "Share group" : "Group",
       name,
       actionButton("Reset offsets", () => resetOffsets(name)),
       isQueue && actionButton("Purge", () => purgeQueue(name), { class: "destructive" }),
-      actionButton("Delete", () => remove(isQueue ? "queue" : "group", name), { class: "destructive" }),
+      !why && actionButton("Delete", () => remove(isQueue ? "queue" : "group", name), { class: "destructive" }),
     ),
-    tabs({ name }, chosen, { progress: "Progress", ...(isQueue && { jobs: "Jobs" }), configs: "Configs" }),
+    viewTabs(isQueue),
+    why && notice("warn", "It is unknown whether this is a queue, so Jobs, Purge and Delete are not offered", why),
   ];
-  // Only the server knows whether the group is a queue. The view below reports a failure.
-  const frame = h("div", {}, heading("Group", name));
-  load().catch(() => ({})).then((data) => frame.isConnected && frame.replaceChildren(...top(data)));
+  const viewTabs = (isQueue) => tabs({ name }, chosen, { progress: "Progress", ...(isQueue && { jobs: "Jobs" }), configs: "Configs" });
+  // Only the server knows whether the group is a queue, and Delete depends on that. The view below reports a failure.
+  const frame = h("div", {}, heading("Group", name), viewTabs(false));
+  let isKnown = false;
+  repeat(frame, REFRESH_MS, async () => {
+    const data = !isKnown && (await load().catch(() => null));
+    if (!data || !frame.isConnected) return;
+    isKnown = !data.why_kind_is_unknown;
+    patch(frame, h("div", {}, top(data)));
+  });
   return [frame, views.get(chosen)()];
 }

@@ -28,16 +28,27 @@ function verdict({ health, counts }) {
   const part = (it) => listed(it.problem, it.findings.map((finding) => finding.text), it.count);
   const diagnosis = (it) => {
     const consequences = it.consequences.map((consequence) => h("li", {}, part(consequence)));
-    const commands = it.commands.map((command) => h("li", {}, h("code", {}, printable(command))));
-    return h("li", {}, part(it), h("ul", {}, consequences, commands, h("li", {}, `See ${it.manual}`)));
+    // A sandbox's nodes are not processes of their own.
+    const isRestart = (command) => session.is_sandbox && command.startsWith("highwater start");
+    const commands = it.commands.filter((command) => !isRestart(command)).map((command) => printable(command));
+    return h(
+      "div",
+      { class: "diagnosis" },
+      h("b", {}, part(it)),
+      consequences.length > 0 && [h("p", { class: "muted" }, "As a result:"), h("ul", {}, consequences)],
+      commands.length > 0 && h("pre", { class: "commands" }, commands.join("\n")),
+      it.commands.some(isRestart) && h("p", {}, "Restart the node or heal the network under ", link("/faults", {}, "Faults"), "."),
+      h("p", {}, link("/manual", { name: it.problem }, `What to do about ${it.problem}`)),
+    );
   };
-  const unchecked = counts.incomplete_checks > 0 && h("li", {}, listed("not fully checked", health.incomplete_checks, 0));
+  const unchecked = counts.incomplete_checks > 0 && h("p", {}, listed("not fully checked", health.incomplete_checks, 0));
   const healthy = health.is_quorum_denied ? "The brokers and your partitions are healthy" : "The cluster is healthy";
   return h(
     "div",
     { id: "health", class: `notice ${health.healthy ? "good" : "bad"}`, role: "status" },
     h("strong", {}, health.healthy ? healthy : `The cluster is unhealthy: ${health.problems.join(", ")}`),
-    h("ul", {}, health.diagnoses.map(diagnosis), unchecked),
+    health.diagnoses.map(diagnosis),
+    unchecked,
   );
 }
 
@@ -50,7 +61,7 @@ function brokers(health) {
     { title: "State", cell: (row) => badge({ up: "good", unknown: "warn" }[state(row)] ?? "bad", state(row)) },
   ];
   const rows = health.brokers.toSorted((a, b) => a.broker - b.broker);
-  return [table("Brokers", columns, rows), h("p", { class: "muted" }, "Cluster ID ", name(health.cluster))];
+  return [table("Brokers", columns, rows), h("p", { class: "muted" }, "Cluster ID ", name(health.cluster), " · ", link("/broker", { name: "all" }, "Configs of all brokers"))];
 }
 
 function quorum(health) {
@@ -87,6 +98,7 @@ function moves({ health, counts }) {
 }
 
 export function overview() {
+  const paused = () => h("p", { class: "muted" }, "The chart is paused, because the end of a partition is unknown.");
   const render = (data) => [
     verdict(data),
     stats(
@@ -95,7 +107,7 @@ export function overview() {
       ["Groups", bounded(count(data.groups), !data.has_all_groups && "at_least")],
       ["Records per second", bounded(rate(data.rate), data.is_rate_partial && "at_least") ?? "–"],
     ),
-    data.topics === "0" ? noTopics() : section("Records produced per second", chart("Records per second", data.history)),
+    data.topics === "0" ? noTopics() : section("Records produced per second", chart("Records per second", data.history), data.is_rate_partial && paused()),
     h("div", { class: "columns" }, section("Brokers", brokers(data.health)), section("Metadata quorum", quorum(data.health))),
     section("Moves in progress", moves(data)),
   ];

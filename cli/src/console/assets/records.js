@@ -1,12 +1,14 @@
 // Browses, follows and searches the records of a topic.
 import { actionButton, produceAgain, toast } from "./actions.js";
-import { failure, get, post, repeat, warnings } from "./api.js";
+import { failure, get, post, repeat, session, warnings } from "./api.js";
 import { badge, currentParams, empty, field, h, link, name, navigate, notice, query, select } from "./dom.js";
 import { FORMS, full, read, short } from "./fields.js";
 import { bytes, count, hex, time } from "./format.js";
 
 const FOLLOW_MS = 1000;
-const MAX_SHOWN = 500;
+const MAX_FOLLOWED = 500;
+// The status of a request whose cursor belongs to an earlier topic of the same name.
+const GONE = 410;
 const BUDGETS = ["1MiB", "16MiB", "64MiB", "256MiB"];
 const STOPS = { budget: "The byte budget is used up.", time: "The time limit is reached.", error: "A partition could not be read." };
 
@@ -117,60 +119,100 @@ function uncommitted({ offsets_uncommitted: offsets }) {
 function follow({ name: topic, partition, search, where, budget }) {
   const isSearch = Boolean(search || where);
   const [[element, list], status] = [recordList(), h("div", { role: "status" }, "Loading…")];
-  let [cursor, hasSkipped] = [null, false];
+  let [cursor, start, hasSkipped, hasDropped, replaced] = [null, isSearch ? "end" : null, false, false, ""];
   repeat(element, FOLLOW_MS, async () => {
     try {
-      const data = await post("records", { topic, partition, search, where, budget, cursor, from: cursor || isSearch ? "end" : null });
-      [cursor, hasSkipped] = [data.cursor, hasSkipped || data.has_skipped];
+      const data = await post("records", { topic, partition, search, where, budget, cursor, from: cursor ? "end" : start });
       list.prepend(...data.records.map((record) => entry(topic, record)).reverse());
-      [...list.children].slice(MAX_SHOWN).forEach((old) => old.remove());
+      [cursor, hasSkipped, hasDropped] = [data.cursor, hasSkipped || data.has_skipped, hasDropped || list.children.length > MAX_FOLLOWED];
+      [...list.children].slice(MAX_FOLLOWED).forEach((old) => old.remove());
       const skipped = hasSkipped && " Records arrive faster than this page shows them, so some are left out.";
-      const behind = isSearch && data.offsets_left > 0 && ` The search is ${count(data.offsets_left)} offsets behind.`;
-      status.replaceChildren(h("p", { class: "muted" }, "Following, newest first.", skipped, behind, ` ${uncommitted(data)}`), warnings(data));
+      const dropped = hasDropped && ` The page keeps the last ${MAX_FOLLOWED}.`;
+      const behind = data.offsets_left > 0 && ` It is ${count(data.offsets_left)} offsets behind.`;
+      status.replaceChildren(h("p", { class: "muted" }, "Following, newest first.", skipped, dropped, behind, ` ${uncommitted(data)}`), replaced, warnings(data));
     } catch (error) {
-      status.replaceChildren(failure(error));
+      if (error.status !== GONE) return status.replaceChildren(failure(error));
+      [cursor, start, hasSkipped, hasDropped] = [null, isSearch ? "start" : null, false, false];
+      replaced = notice("warn", "The topic was deleted and created again", "The page now shows the newest records of the new topic.");
+      list.replaceChildren();
+      status.replaceChildren(replaced);
     }
   });
   return [status, element];
 }
 
-function browse({ name: topic, partition, search, where, budget, from }) {
-  const [[element, list], status] = [recordList(), h("div", { role: "status" })];
-  const [isNewest, isSearch] = [!from, Boolean(search || where)];
-  const scanned = { bytes: 0n, records: 0n };
-  const summary = (data) => {
-    const shown = list.children.length;
-    const hidden = uncommitted(data);
-    const isDone = data.offsets_left === "0";
-    if (isNewest && isDone && !shown && !isSearch && !data.warnings.length) return empty("There are no records.", hidden || "Follow the topic to see new ones.");
-    const left = `${count(data.offsets_left)} offsets are left.`;
-    const older = `Newest first. ${isDone ? "This is the start of the log." : left} ${hidden}`;
-    const end = isNewest ? older : isDone ? hidden || "This is the end of the log." : left;
-    const searched = isSearch ? `Searched ${count(scanned.records)} records, ${bytes(scanned.bytes)}.` : "";
-    return h("p", { class: "muted" }, `Records shown: ${shown}. ${searched} ${STOPS[data.stopped] ?? ""} ${end}`);
-  };
-  const more = h("button", { hidden: true });
-  const load = async (cursor) => {
+/**
+ * Returns a status and a button that read one page after another from `route`. `onPage` shows a page and returns the status.
+ * Without `cursor` the first page is read at once.
+ */
+function pages(route, request, label, onPage, cursor) {
+  const [status, more] = [h("div", { role: "status" }), h("button", { hidden: !cursor }, label)];
+  const load = async () => {
     more.onclick = null;
     status.replaceChildren(h("p", { class: "muted", "aria-busy": "true" }, "Reading…"));
     try {
-      const data = await post(isNewest ? "older-records" : "records", { topic, partition, search, where, budget, cursor, from: from || null });
-      const entries = data.records.map((record) => entry(topic, record));
-      list.append(...(isNewest ? entries.reverse() : entries));
-      while (list.children.length > MAX_SHOWN) list.firstChild.remove();
-      scanned.bytes += BigInt(data.scanned_bytes);
-      scanned.records += BigInt(data.scanned_records);
-      status.replaceChildren(summary(data), warnings(data));
-      Object.assign(more, { hidden: data.offsets_left === "0", textContent: isSearch ? "Search further" : isNewest ? "Show older" : "Show more" });
+      const data = await post(route, { ...request, cursor });
+      status.replaceChildren(onPage(data), warnings(data));
+      Object.assign(more, { hidden: data.offsets_left === "0", textContent: label });
       cursor = data.cursor;
     } catch (error) {
       status.replaceChildren(failure(error));
-      Object.assign(more, { hidden: false, textContent: "Try again" });
+      Object.assign(more, { hidden: error.status === GONE, textContent: "Try again" });
     }
-    more.onclick = () => load(cursor);
+    more.onclick = load;
   };
-  load(null);
-  return [element, status, more];
+  if (cursor) more.onclick = load;
+  else load();
+  return [status, more];
+}
+
+function browse({ name: topic, partition, search, where, budget, from }) {
+  const [[element, list], above] = [recordList(), h("div", { class: "earlier" })];
+  const [isNewest, isSearch] = [!from, Boolean(search || where)];
+  const request = { topic, partition, search, where, budget };
+  const entries = (data) => data.records.map((record) => entry(topic, record));
+  const scanned = { bytes: 0n, records: 0n, pages: 0 };
+  const totals = h("span");
+  const add = (data) => {
+    scanned.bytes += BigInt(data.scanned_bytes);
+    scanned.records += BigInt(data.scanned_records);
+    const searched = isSearch ? ` Searched ${count(scanned.records)} records, ${bytes(scanned.bytes)}.` : "";
+    totals.textContent = `Records shown: ${count(list.children.length)}.${searched}`;
+  };
+  const left = (data) => `${STOPS[data.stopped] ?? ""} ${count(data.offsets_left)} offsets are left.`;
+  const onEarlierPage = (data) => {
+    list.prepend(...entries(data));
+    add(data);
+    return h("p", { class: "muted" }, data.offsets_left === "0" ? "This is the start of the log." : left(data));
+  };
+  const onPage = (data) => {
+    list.append(...(isNewest ? entries(data).reverse() : entries(data)));
+    add(data);
+    if (++scanned.pages === 1 && data.earlier_cursor) {
+      above.append(...pages("older-records", request, isSearch ? "Search earlier" : "Show earlier", onEarlierPage, data.earlier_cursor).reverse());
+    }
+    const [hidden, isDone] = [uncommitted(data), data.offsets_left === "0"];
+    if (isNewest && isDone && !list.children.length && !isSearch && !data.warnings.length) return empty("There are no records.", hidden || "Follow the topic to see new ones.");
+    const older = `Newest first. ${isDone ? "This is the start of the log." : left(data)} ${hidden}`;
+    const order = data.stopped && !partition ? " Other partitions may have earlier records among them." : "";
+    return h("p", { class: "muted" }, totals, " ", isNewest ? older : isDone ? hidden || "This is the end of the log." : left(data) + order);
+  };
+  const label = isSearch ? "Search further" : isNewest ? "Show older" : "Show more";
+  return [above, element, pages(isNewest ? "older-records" : "records", { ...request, from: from || null }, label, onPage)];
+}
+
+// The last list, so that Back from one of its records finds it as it was.
+let kept = {};
+
+function browseOrRestore(params) {
+  if (kept.view && history.state?.list === kept.id && kept.user === session.user) {
+    requestAnimationFrame(() => scrollTo(0, kept.scrollY));
+    return kept.view;
+  }
+  const view = h("div", { onclick: () => void (kept.scrollY = scrollY) }, browse(params));
+  kept = { id: Math.random(), user: session.user, view, scrollY: 0 };
+  history.replaceState({ list: kept.id }, "");
+  return view;
 }
 
 function single({ name: topic, partition, offset }) {
@@ -185,5 +227,5 @@ function single({ name: topic, partition, offset }) {
 
 export function records(params) {
   if (params.offset) return single(params);
-  return [controls(params), params.follow ? follow(params) : browse(params)];
+  return [controls(params), params.follow ? follow(params) : browseOrRestore(params)];
 }

@@ -11,6 +11,7 @@ use highwater_io_real::{clock, task};
 
 use super::{
     BROWSE_FETCH_BYTES, FETCH_WAIT, MAX_BATCH_BYTES, MAX_TIME, PAGE_ROWS, SEARCH_FETCH_BYTES, Scan,
+    Tally,
 };
 use crate::out::warn;
 
@@ -20,8 +21,9 @@ const GROWTH: Offset = 8;
 /// The last offsets of a partition's range.
 struct Window {
     start: Offset,
-    /// The last matches. One more than a page, so that the earlier ones stay in the range.
-    matches: VecDeque<Record>,
+    /// The last matches, each with the tally up to and including it. One more than a page, so that the earlier ones stay in the range.
+    matches: VecDeque<(Record, Tally)>,
+    tally: Tally,
     /// The timestamp of the first record, whether or not it matches.
     timestamp: Option<i64>,
 }
@@ -34,12 +36,14 @@ impl<T> Scan<'_, T> {
         topic: &str,
     ) -> Result<Option<&'static str>, Error> {
         let (deadline, mut stopped) = (clock::mono() + MAX_TIME, None);
-        // The size of each partition's next window, by the lowest timestamp so far. The newest is read next.
-        let mut open = BTreeMap::from_iter(
-            self.ranges
-                .keys()
-                .map(|partition| ((i64::MAX, *partition), 1)),
-        );
+        let unbounded = self.ranges.keys().copied();
+        let unbounded = Vec::from_iter(unbounded.filter(|one| !self.bounds.contains_key(one)));
+        // Without these, every partition's last batch would have to be read before any record is known to be the newest.
+        let newest = client.max_timestamps(topic, &unbounded).await;
+        self.bounds.extend(newest);
+        // The size of each partition's next window, by its bound. The newest is read next.
+        let bound = |partition| self.bounds.get(partition).copied().unwrap_or(i64::MAX);
+        let mut open = BTreeMap::from_iter(self.ranges.keys().map(|one| ((bound(one), *one), 1)));
         while let Some(((lowest, partition), size)) = open.pop_last() {
             let range = self.ranges[&partition].clone();
             let is_too_old = self.found.len() == PAGE_ROWS
@@ -53,8 +57,22 @@ impl<T> Scan<'_, T> {
                 .await
             {
                 Ok(Some(window)) => window,
-                Ok(None) if self.bytes >= self.budget => return Ok(Some("budget")),
-                Ok(None) => return Ok(Some("time")),
+                Ok(None) => {
+                    // This partition ranks first among the unread ones, and may have records that are newer than these.
+                    while self
+                        .found
+                        .keys()
+                        .next()
+                        .is_some_and(|rank| *rank < (lowest, partition, end))
+                    {
+                        self.put_back_oldest();
+                    }
+                    return Ok(Some(if self.bytes >= self.budget {
+                        "budget"
+                    } else {
+                        "time"
+                    }));
+                }
                 Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed.code()) => {
                     return Err(error);
                 }
@@ -89,10 +107,11 @@ impl<T> Scan<'_, T> {
         size: Offset,
         deadline: Duration,
     ) -> Result<Option<Window>, Error> {
-        let (mut next, counted) = (range.start.max(range.end - size), self.records);
+        let mut next = range.start.max(range.end - size);
         let mut window = Window {
             start: next,
             matches: VecDeque::new(),
+            tally: Tally::default(),
             timestamp: None,
         };
         // A single batch is always read whole, so that every request makes progress.
@@ -103,8 +122,6 @@ impl<T> Scan<'_, T> {
         };
         while next < range.end {
             if self.bytes >= self.budget || clock::mono() >= deadline {
-                // The next request reads these records again.
-                self.records = counted;
                 return Ok(None);
             }
             let fetched = client.fetch_partition(partition, next, max_bytes as i32, FETCH_WAIT);
@@ -123,11 +140,12 @@ impl<T> Scan<'_, T> {
             let before = self.bytes;
             let visit = |record: Record| {
                 window.timestamp.get_or_insert(record.timestamp);
+                window.tally = window.tally.plus(Tally::of(&record));
                 if self.examine(&record) {
                     if window.matches.len() > PAGE_ROWS {
                         window.matches.pop_front();
                     }
-                    window.matches.push_back(record);
+                    window.matches.push_back((record, window.tally));
                 }
                 Ok(size == 1 || self.bytes < self.budget)
             };
@@ -149,24 +167,26 @@ impl<T> Scan<'_, T> {
         self.ranges
             .entry(partition)
             .and_modify(|range| range.end = window.start);
-        for record in window.matches.iter().rev() {
+        let tally = self.tallies.entry(partition).or_default();
+        *tally = tally.plus(window.tally);
+        let total = *tally;
+        for (record, up_to_it) in window.matches.iter().rev() {
             lowest = lowest.min(record.timestamp);
-            self.found.insert(
-                (lowest, partition, record.offset),
-                (self.render)(partition, record),
-            );
-            if self.found.len() > PAGE_ROWS
-                && let Some(((_, displaced, offset), _)) = self.found.pop_first()
-            {
-                self.finished.insert(displaced);
-                self.ranges
-                    .entry(displaced)
-                    .and_modify(|range| range.end = offset + 1);
-                if displaced == partition {
-                    break;
-                }
+            let found = ((self.render)(partition, record), total.minus(*up_to_it));
+            self.found.insert((lowest, partition, record.offset), found);
+            if self.found.len() > PAGE_ROWS && self.put_back_oldest() == Some(partition) {
+                return lowest;
             }
         }
-        lowest.min(window.timestamp.unwrap_or(lowest))
+        lowest = lowest.min(window.timestamp.unwrap_or(lowest));
+        self.bounds.insert(partition, lowest);
+        lowest
+    }
+
+    /// Leaves the page's oldest record to the next page, and returns its partition.
+    fn put_back_oldest(&mut self) -> Option<i32> {
+        let (rank @ (_, partition, offset), (_, tally)) = self.found.pop_first()?;
+        self.put_back(rank, tally).end = offset + 1;
+        Some(partition)
     }
 }
