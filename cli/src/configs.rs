@@ -56,7 +56,7 @@ enum Command {
 struct Change {
     #[command(flatten)]
     of: Of,
-    /// The configs and their values.
+    /// The configs and their values. Times and sizes can have a unit, as in retention.ms=3d or retention.bytes=10GiB.
     #[arg(required = true, value_name = "NAME=VALUE", value_parser = pair)]
     configs: Vec<Pair>,
     /// Also make a change that endangers the state in an internal topic.
@@ -105,6 +105,7 @@ async fn apply(
     verb: &str,
 ) -> Result<(), Failure> {
     let Change { of, configs, force } = change;
+    let configs = configs::in_plain_units(&configs)?;
     let shown: Vec<_> = configs
         .iter()
         .map(|(name, value)| format!("{name}={value}"))

@@ -150,7 +150,7 @@ pub(crate) async fn delete_offsets(
         return share::delete_offsets(client, (group, topic), chosen).await;
     }
     let mut offsets = client
-        .committed(group)
+        .stored_offsets(group)
         .await?
         .remove(topic)
         .unwrap_or_default();

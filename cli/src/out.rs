@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use std::io::{self, BufWriter, ErrorKind, Stdout, Write};
 
 use clap::ValueEnum;
+use highwater_client::shell::is_unprintable;
 use serde_json::Value;
 use unicode_width::UnicodeWidthStr;
 
@@ -119,7 +120,7 @@ impl Out {
 }
 
 /// Lines of aligned columns; numbers stand at the right.
-fn table(columns: &[&str], rows: &[Value]) -> Vec<String> {
+pub(crate) fn table(columns: &[&str], rows: &[Value]) -> Vec<String> {
     let heads = columns
         .iter()
         .map(|name| name.replace('_', "-").to_uppercase());
@@ -163,12 +164,6 @@ pub(crate) fn cell(value: &Value) -> String {
         Value::Array(items) => items.iter().map(cell).collect::<Vec<_>>().join(","),
         other => escape(&other.to_string()).into_owned(),
     }
-}
-
-/// Returns true for characters that control a terminal, reorder the text around them, or are invisible.
-fn is_unprintable(c: char) -> bool {
-    c.is_control()
-        || matches!(c, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
 }
 
 /// Escapes what serde_json leaves, which escapes only the C0 controls. The others can occur only in strings, where an escape has the

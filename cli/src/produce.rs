@@ -3,6 +3,7 @@
 mod input;
 mod layout;
 mod lines;
+mod read_ahead;
 mod schemas;
 mod sender;
 

@@ -217,7 +217,7 @@ async fn purge(client: &mut Client, out: &mut Out, options: &purge::Purge) -> Re
         "spared_for": purged.spared_for,
         "dry_run": options.dry_run,
     });
-    out.say(&options.summary(&purged), &document)
+    out.say(&options.summary(&purged, "use --force"), &document)
 }
 
 async fn delete(

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use highwater::Properties;
-use highwater_client::{Client, ClientSecurity, Config};
+use highwater_client::{Client, ClientSecurity, Config, KnownBrokers};
 use highwater_security::Protocol;
 
 use crate::out::{Failure, Format, Out};
@@ -77,6 +77,8 @@ pub(crate) struct Reach {
     /// The file is read once, because it may be a pipe.
     #[arg(skip)]
     config_file: OnceLock<Result<ConfigFile, String>>,
+    #[arg(skip)]
+    known_brokers: KnownBrokers,
 }
 
 impl Reach {
@@ -89,6 +91,7 @@ impl Reach {
             patience: self.patience,
             output: self.output,
             config_file: OnceLock::new(),
+            known_brokers: KnownBrokers::default(),
         }
     }
 
@@ -111,6 +114,7 @@ impl Reach {
         let mut config = Config::new(&self.bootstrap(&file).map_err(Failure::Said)?);
         config.client_id = file.get("client.id").unwrap_or("highwater").to_owned();
         config.security = security;
+        config.known_brokers = self.known_brokers.clone();
         (config.request_timeout, config.retry_timeout) = (self.timeout(), self.timeout());
         Ok(config)
     }
@@ -123,6 +127,7 @@ impl Reach {
     pub(crate) fn client_with(&self, config: &Config) -> Result<Client, Failure> {
         let mut client = Client::new(&config.bootstrap_servers, &config.client_id, self.timeout())?;
         client.set_security(config.security.clone());
+        client.set_known_brokers(config.known_brokers.clone());
         if self.patience.is_some() {
             client.insist();
         }

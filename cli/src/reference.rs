@@ -1,5 +1,6 @@
 //! Generates the reference in docs/reference/cli.md from the clap definitions, and tests that the page is current.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs;
 
@@ -31,11 +32,15 @@ fn prose(text: Option<&StyledStr>) -> String {
     format!("{}.", text.replace("\n\n", " ").trim_end_matches('.'))
 }
 
-fn row(arg: &Arg) -> String {
-    let value = arg.get_value_names().map_or_else(
+fn value_name(arg: &Arg) -> String {
+    arg.get_value_names().map_or_else(
         || arg.get_id().as_str().to_uppercase(),
         |names| names[0].to_string(),
-    );
+    )
+}
+
+fn row(arg: &Arg) -> String {
+    let value = value_name(arg);
     let takes_value = arg.get_action().takes_values();
     let short = arg
         .get_short()
@@ -47,7 +52,7 @@ fn row(arg: &Arg) -> String {
         None => value,
     };
     let mut text = prose(arg.get_long_help().or_else(|| arg.get_help()));
-    if takes_value {
+    if takes_value && !arg.is_hide_possible_values_set() {
         let values = arg
             .get_possible_values()
             .into_iter()
@@ -64,9 +69,9 @@ fn row(arg: &Arg) -> String {
             };
             write!(text, "{start}`{}`{help}", value.get_name()).unwrap();
         }
-        for default in arg.get_default_values() {
-            write!(text, "<br>Default: `{}`.", default.display()).unwrap();
-        }
+    }
+    for default in arg.get_default_values().iter().filter(|_| takes_value) {
+        write!(text, "<br>Default: `{}`.", default.display()).unwrap();
     }
     if let Some(aliases) = arg
         .get_visible_aliases()
@@ -81,17 +86,53 @@ fn row(arg: &Arg) -> String {
     )
 }
 
-fn table<'a>(page: &mut String, args: impl Iterator<Item = &'a Arg>) {
-    let rows: String = args
-        .filter(|arg| !arg.is_hide_set() && arg.get_id() != "help")
-        .map(row)
-        .collect();
+/// The command under which each row first appears.
+type Described = BTreeMap<String, String>;
+
+/// A shorter row is easier to read again than to look up.
+const MAX_REPEATED_ROW: usize = 60;
+
+/// Writes the arguments of the command `path`, and refers to an earlier command for those that are the same there.
+fn table<'a>(
+    page: &mut String,
+    described: &mut Described,
+    path: &str,
+    args: impl Iterator<Item = &'a Arg>,
+) {
+    let (mut rows, mut repeated) = (String::new(), BTreeMap::<_, Vec<_>>::new());
+    for arg in args.filter(|arg| !arg.is_hide_set() && arg.get_id() != "help") {
+        let row = row(arg);
+        match described.get(&row) {
+            Some(first) if row.len() > MAX_REPEATED_ROW => {
+                let name =
+                    (arg.get_long()).map_or_else(|| value_name(arg), |long| format!("--{long}"));
+                repeated.entry(first.clone()).or_default().push(name);
+            }
+            _ => {
+                rows += &row;
+                described.insert(row, path.to_owned());
+            }
+        }
+    }
     if !rows.is_empty() {
         write!(page, "\n| Argument | Description |\n| --- | --- |\n{rows}").unwrap();
     }
+    let mut start = "\nAlso";
+    for (first, names) in &repeated {
+        let (label, anchor) = (
+            first.trim_start_matches("highwater "),
+            first.replace(' ', "-"),
+        );
+        let (names, anchor) = (names.join("`, `"), anchor.to_lowercase());
+        write!(page, "{start} `{names}`, as in [{label}](#{anchor})").unwrap();
+        start = ";";
+    }
+    if !repeated.is_empty() {
+        page.push_str(".\n");
+    }
 }
 
-fn sections(page: &mut String, parent: &mut Command, path: &str) {
+fn sections(page: &mut String, described: &mut Described, parent: &mut Command, path: &str) {
     for command in parent
         .get_subcommands_mut()
         .filter(|command| !command.is_hide_set() && command.get_name() != "help")
@@ -106,18 +147,15 @@ fn sections(page: &mut String, parent: &mut Command, path: &str) {
         for alias in command.get_visible_aliases() {
             write!(page, " Alias: `{alias}`.").unwrap();
         }
+        page.push('\n');
         let usage = command.render_usage().to_string();
-        writeln!(
-            page,
-            "\n\n```text\n{}\n```",
-            usage.trim_start_matches("Usage: ")
-        )
-        .unwrap();
-        table(
-            page,
-            command.get_arguments().filter(|arg| !arg.is_global_set()),
-        );
-        sections(page, command, &path);
+        let usage = usage.trim_start_matches("Usage: ");
+        if !command.has_subcommands() && !usage.ends_with("[OPTIONS]") {
+            writeln!(page, "\n```text\n{usage}\n```").unwrap();
+        }
+        let own = command.get_arguments().filter(|arg| !arg.is_global_set());
+        table(page, described, &path, own);
+        sections(page, described, command, &path);
     }
 }
 
@@ -132,14 +170,17 @@ fn the_reference_is_current() {
     let mut page = format!(
         "{introduction}{MARKER}\n### Common options\n\nEvery command that connects to a cluster accepts these.\n"
     );
+    let mut described = Described::new();
     table(
         &mut page,
+        &mut described,
+        "Common options",
         root.find_subcommand("topics")
             .unwrap()
             .get_arguments()
             .filter(|arg| arg.is_global_set()),
     );
-    sections(&mut page, &mut root, "highwater");
+    sections(&mut page, &mut described, &mut root, "highwater");
     assert!(
         !page.contains("mutant"),
         "a hidden option is in the reference"

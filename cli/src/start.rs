@@ -60,9 +60,8 @@ impl From<StartCommand> for Start {
 
 /// Runs a node until it is told to stop.
 pub(crate) fn start(start: Start) -> Result<(), Failure> {
-    let filter = log::filter(&start.log)
+    let mut log = Log::start(start.log.clone(), start.log_format)
         .map_err(|why| Failure::Said(format!("--log {}: {why}", start.log)))?;
-    let mut log = Log::start(filter, start.log_format);
     let is_json = start.log_format == LogFormat::Json;
     let ended = run(start);
     log.finish();
@@ -89,6 +88,7 @@ fn run(start: Start) -> Result<(), String> {
     let is_first_steps = start.sources.is_flags_only();
     let mut settings = start.sources.read().map_err(|error| error.to_string())?;
     settings.metrics_listen = start.metrics.or(settings.metrics_listen);
+    settings.config.loggers = log::loggers(&start.log);
     if image::is_inside() {
         image::check_mounts(&mut settings);
     }

@@ -33,31 +33,41 @@ pub(crate) fn content_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
         .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
 }
 
-/// Expands `\t`, `\n`, `\r`, `\0`, `\\` and `\xNN`. Any other backslash stands for itself.
-pub(crate) fn unescape(text: &str) -> Vec<u8> {
+/// Expands `\t`, `\n`, `\r`, `\\`, `\xNN`, and octal escapes such as `\0` and `\001`. A backslash before another letter or digit is
+/// an error, because it is probably meant as an escape. Any other stands for itself.
+pub(crate) fn unescape(text: &str) -> Result<Vec<u8>, String> {
     let (mut rest, mut bytes) = (text.as_bytes(), Vec::new());
-    let hex = |digit: &u8| char::from(*digit).to_digit(16);
+    let number =
+        |digits: &[u8], radix| u8::from_str_radix(str::from_utf8(digits).ok()?, radix).ok();
     loop {
         let (byte, len) = match rest {
-            [] => return bytes,
-            [b'\\', b't', ..] => (b'\t', 2),
-            [b'\\', b'n', ..] => (b'\n', 2),
-            [b'\\', b'r', ..] => (b'\r', 2),
-            [b'\\', b'0', ..] => (0, 2),
-            [b'\\', b'\\', ..] => (b'\\', 2),
-            [b'\\', b'x', high, low, ..] => hex(high)
-                .zip(hex(low))
-                .map_or((b'\\', 1), |(high, low)| ((high * 16 + low) as u8, 4)),
-            [byte, ..] => (*byte, 1),
+            [] => return Ok(bytes),
+            [b'\\', b't', ..] => (Some(b'\t'), 2),
+            [b'\\', b'n', ..] => (Some(b'\n'), 2),
+            [b'\\', b'r', ..] => (Some(b'\r'), 2),
+            [b'\\', b'\\', ..] => (Some(b'\\'), 2),
+            [b'\\', b'x', high, _, ..] if high.is_ascii_hexdigit() => (number(&rest[2..4], 16), 4),
+            [b'\\', b'0'..=b'7', ..] => {
+                let is_octal = |digit: &&u8| matches!(digit, b'0'..=b'7');
+                let count = rest[1..].iter().take(3).take_while(is_octal).count();
+                (number(&rest[1..=count], 8), count + 1)
+            }
+            [b'\\', next, ..] if next.is_ascii_alphanumeric() => (None, 2),
+            [byte, ..] => (Some(*byte), 1),
         };
-        bytes.push(byte);
+        bytes.push(byte.ok_or_else(|| {
+            format!(
+                r"unknown escape {}: write \t, \n, \r, a byte such as \x01 or \001, or \\ for a backslash",
+                String::from_utf8_lossy(&rest[..len])
+            )
+        })?);
         rest = &rest[len..];
     }
 }
 
 /// Parses a separator option, which may contain escape sequences.
 pub(crate) fn separator(text: &str) -> Result<Bytes, String> {
-    Ok(unescape(text).into())
+    unescape(text).map(Bytes::from)
 }
 
 /// Returns `; did you mean 'NAME'?` for the closest of `names`, or an empty string if none is close.
@@ -88,6 +98,10 @@ mod tests {
 
     #[test]
     fn escapes_are_expanded() {
-        assert_eq!(unescape(r"\t\x1f\0\\n\q\xzz\"), b"\t\x1f\0\\n\\q\\xzz\\");
+        let expanded = unescape(r"\t\x1f\0\\n\0012\36\|\");
+        assert_eq!(expanded.unwrap(), b"\t\x1f\0\\n\x012\x1e\\|\\");
+        for unknown in [r"\u0001", r"\xzz", r"\x1", r"\e", r"\400", r"\8"] {
+            assert!(unescape(unknown).is_err(), "{unknown}");
+        }
     }
 }

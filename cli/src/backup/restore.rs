@@ -56,7 +56,7 @@ pub(crate) async fn restore(command: Restore) -> Result<(), Failure> {
         has_prefix: command.prefix.is_some(),
         rename: command.rename,
         durability: command.replication.overrides(),
-        config: command.config,
+        config: crate::ops::configs::in_plain_units(&command.config)?,
         acls: command.acls,
         quotas: command.quotas,
     };

@@ -23,6 +23,7 @@ pub(super) struct Printer {
     /// Takes precedence over the template.
     kafka_format: Option<Rc<KafkaFormat>>,
     null: Vec<u8>,
+    /// By topic. Empty without schemas.
     decoders: BTreeMap<String, Decoder>,
     /// Each with whether any record has had its field, which is `None` before the first record.
     filters: Vec<(Filter, Option<bool>)>,
@@ -67,6 +68,7 @@ impl Printer {
             decoders: command
                 .topics
                 .iter()
+                .filter(|_| decoder.has_schemas())
                 .map(|topic| (topic.clone(), decoder.clone().for_topic(topic)))
                 .collect(),
             filters: command
@@ -214,7 +216,7 @@ impl Printer {
         if self.ends.is_empty() {
             return Flushed::default();
         }
-        let bytes = std::mem::take(&mut self.buffer);
+        let mut bytes = std::mem::take(&mut self.buffer);
         let (ends, mut pipe) = (std::mem::take(&mut self.ends), self.pipe);
         let write = move || {
             let mut stdout = io::stdout().lock();
@@ -231,7 +233,10 @@ impl Printer {
                 }
             };
             let failure = written.err().map(Failure::from);
+            // The buffer is used again, because a new one would cost a page fault for every 4 KiB.
+            bytes.clear();
             (
+                bytes,
                 pipe,
                 Flushed {
                     undelivered,
@@ -240,7 +245,7 @@ impl Printer {
             )
         };
         let flushed;
-        (self.pipe, flushed) = task::compute(write).await;
+        (self.buffer, self.pipe, flushed) = task::compute(write).await;
         flushed
     }
 }

@@ -7,11 +7,13 @@ use highwater_core::Offset;
 
 use super::Consume;
 use super::batches::start_of_last;
-use crate::out::Failure;
+use crate::out::{Failure, warn};
 use crate::position::{Bounds, Position, resolve};
 use crate::time;
 
 pub(super) type Offsets = BTreeMap<i32, Offset>;
+
+const INVERTED: &str = "--from is later than --until";
 
 pub(super) struct Range<'a> {
     command: &'a Consume,
@@ -20,15 +22,25 @@ pub(super) struct Range<'a> {
 }
 
 impl<'a> Range<'a> {
-    pub(super) fn new(command: &'a Consume) -> Self {
+    pub(super) fn new(command: &'a Consume) -> Result<Self, Failure> {
+        let is_inverted = match command.from.zip(command.until) {
+            Some((Position::Offset(from), Position::Offset(until))) => from > until,
+            Some((Position::When(When::At(from)), Position::When(When::At(until)))) => from > until,
+            _ => false,
+        };
+        if is_inverted {
+            return Err(Failure::Said(format!(
+                "{INVERTED}; swap them, as in --from 2h --until 1h"
+            )));
+        }
         let pending_until = match command.until {
             Some(Position::When(When::At(ms))) if command.follow && ms > time::now() => Some(ms),
             _ => None,
         };
-        Self {
+        Ok(Self {
             command,
             pending_until,
-        }
+        })
     }
 
     /// Returns true if no end offsets are known yet, or there are none.
@@ -56,6 +68,10 @@ impl<'a> Range<'a> {
         }
         let from = self.command.from.unwrap_or(Position::When(When::Start));
         let mut starts = resolve(client, topic, partitions, from).await?;
+        let is_after_end = |(partition, start)| ends.get(partition).is_some_and(|end| start > end);
+        if self.command.from.and(self.command.until).is_some() && starts.iter().all(is_after_end) {
+            warn(&format!("{topic}: {INVERTED}, so the range is empty"));
+        }
         if let Some(count) = self.command.last {
             let fetcher = &mut Fetcher::new(self.command.isolation());
             let readable = client.offsets(topic, partitions, self.command.readable_end());

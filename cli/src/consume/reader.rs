@@ -82,7 +82,7 @@ impl<'a> Reader<'a> {
         consumer.set_rebalance_listener(Listener(listener));
         Ok(Self {
             command,
-            range: Range::new(command),
+            range: Range::new(command)?,
             client: command.reach.client_with(&config)?,
             consumer,
             rebalances,
@@ -227,19 +227,27 @@ impl<'a> Reader<'a> {
             Some(_) if !self.printer.has_pipe() => MEMBER_WRITE_BYTES,
             _ => WRITE_BYTES,
         };
-        let (mut printed, window, mut unprintable) = (Vec::new(), self.printer.window(), None);
+        let (window, mut unprintable) = (self.printer.window(), None);
+        // The records of a partition come in runs. Each has its partition and its end, and each record the number of its run.
+        let (mut runs, mut printed) = (Vec::<((String, i32), Offset)>::new(), Vec::new());
         while self.remaining > 0
             && unprintable.is_none()
             && (printed.len() as u64) < window
             && self.printer.buffered_bytes() < max_bytes
             && let Some(record) = self.backlog.pop_front()
         {
-            let key = (record.topic.clone(), record.partition);
-            if self.ends.get(&key).is_none_or(|end| record.offset < *end) {
-                let next = record.offset + 1;
+            let continues_run = (runs.last())
+                .is_some_and(|(key, _)| key.1 == record.partition && key.0 == record.topic);
+            if !continues_run {
+                let key = (record.topic.clone(), record.partition);
+                let end = self.ends.get(&key).copied().unwrap_or(Offset::MAX);
+                runs.push((key, end));
+            }
+            let (run, offset) = (runs.len() - 1, record.offset);
+            if offset < runs[run].1 {
                 match self.printer.print(record, None).await {
                     Ok(is_selected) => {
-                        printed.push((key, next));
+                        printed.push((run, offset + 1));
                         self.remaining -= u64::from(is_selected);
                     }
                     Err(failure) => unprintable = Some(failure),
@@ -252,7 +260,10 @@ impl<'a> Reader<'a> {
         if let Some(front) = &self.command.front {
             front.printed.update(|count| count + printed.len() as u64);
         }
-        self.next.extend(printed);
+        for records in printed.chunk_by(|a, b| a.0 == b.0) {
+            let (run, next) = records[records.len() - 1];
+            self.next.insert(runs[run].0.clone(), next);
+        }
         if let Some(failure) = flushed.failure.or(unprintable) {
             // The records that were still in a closed socket have not been read, and their number is unknown.
             if matches!(failure, Failure::Closed) && !self.printer.has_pipe() {

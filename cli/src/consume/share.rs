@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use highwater_client::{AcknowledgeType, Client, KafkaShareConsumer, ShareRecord, about};
+use highwater_client::{AcknowledgeType, Client, KafkaShareConsumer, ShareRecord, about, shell};
 use highwater_core::ErrorCode;
 use highwater_io_real::{clock, process};
 
@@ -72,7 +72,8 @@ async fn warn_of_skipped_records(client: &mut Client, group: &str, topics: &[Str
     for topic in topics.iter().filter(|topic| !known.contains_key(*topic)) {
         warn(&format!(
             "share group {group} starts at the end of {topic} (share.auto.offset.reset=latest); \
-             to read earlier records, run: highwater groups reset {group} --share -t {topic} --to start"
+             to read earlier records, run: highwater groups reset --share --topic={topic} --to start {}",
+            shell::last_argument(group)
         ));
     }
 }

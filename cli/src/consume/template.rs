@@ -2,6 +2,7 @@
 
 use highwater_batches::Record;
 
+use crate::out::escape;
 use crate::{text, time};
 
 const FIELDS: &str = "tpokvsKVShTdD";
@@ -25,7 +26,7 @@ impl Template {
         }
         let (mut parts, mut rest) = (Vec::new(), format);
         while let Some((literal, after)) = rest.split_once('%') {
-            parts.push(Part::Literal(text::unescape(literal)));
+            parts.push(Part::Literal(text::unescape(literal)?));
             let mut chars = after.chars();
             parts.push(match chars.next() {
                 Some('%') => Part::Literal(b"%".to_vec()),
@@ -37,7 +38,7 @@ impl Template {
             });
             rest = chars.as_str();
         }
-        parts.push(Part::Literal(text::unescape(rest)));
+        parts.push(Part::Literal(text::unescape(rest)?));
         Ok(Self(parts))
     }
 
@@ -64,25 +65,26 @@ impl Template {
         record: &Record,
         null: &[u8],
     ) {
-        let length =
-            |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64).to_string();
+        let length = |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64);
         for part in &self.0 {
             match part {
                 Part::Literal(bytes) => to.extend_from_slice(bytes),
-                Part::Field('t') => to.extend(topic.bytes()),
-                Part::Field('p') => to.extend(partition.to_string().bytes()),
-                Part::Field('o') => to.extend(record.offset.to_string().bytes()),
+                Part::Field('t') => to.extend_from_slice(topic.as_bytes()),
+                Part::Field('p') => put_number(to, partition.into()),
+                Part::Field('o') => put_number(to, record.offset),
                 Part::Field('k') => to.extend_from_slice(record.key.as_deref().unwrap_or(null)),
                 Part::Field('v' | 's') => {
                     to.extend_from_slice(record.value.as_deref().unwrap_or(null))
                 }
-                Part::Field('K') => to.extend(length(record.key.as_deref()).bytes()),
-                Part::Field('V' | 'S') => to.extend(length(record.value.as_deref()).bytes()),
-                Part::Field('T' | 'd') => to.extend(record.timestamp.to_string().bytes()),
+                Part::Field('K') => put_number(to, length(record.key.as_deref())),
+                Part::Field('V' | 'S') => put_number(to, length(record.value.as_deref())),
+                Part::Field('T' | 'd') => put_number(to, record.timestamp),
                 Part::Field('D') => to.extend(time::moment(record.timestamp).bytes()),
                 Part::Field('h') => {
                     let headers = record.headers.iter().map(|header| {
-                        [&header.name[..], header.value.as_deref().unwrap_or(null)].join(&b'=')
+                        let name = String::from_utf8_lossy(&header.name);
+                        let value = header.value.as_deref().unwrap_or(null);
+                        [escape(&name).as_bytes(), value].join(&b'=')
                     });
                     to.extend(headers.collect::<Vec<_>>().join(&b','));
                 }
@@ -90,6 +92,10 @@ impl Template {
             }
         }
     }
+}
+
+fn put_number(to: &mut Vec<u8>, number: i64) {
+    to.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
 }
 
 #[cfg(test)]
@@ -106,7 +112,7 @@ mod tests {
                 value: Some("1".into()),
             },
             Header {
-                name: "b".into(),
+                name: "b\x1b".into(),
                 value: None,
             },
         ];
@@ -124,7 +130,7 @@ mod tests {
             .render(&mut text, ("t", 2), &record, b"NULL");
         assert_eq!(
             String::from_utf8(text).unwrap(),
-            "t 2 7 NULL hi hi -1 2 2 a=1,b=NULL 5 5 1970-01-01T00:00:00.005Z %\n"
+            "t 2 7 NULL hi hi -1 2 2 a=1,b\\u{1b}=NULL 5 5 1970-01-01T00:00:00.005Z %\n"
         );
     }
 

@@ -8,7 +8,7 @@ use highwater_io_real::clock;
 use serde_json::Value;
 
 use super::json;
-use crate::ops::groups::{self, GROUP_ID_NOT_FOUND};
+use crate::ops::groups;
 use crate::ops::lag::{self, GroupLag};
 use crate::out::{Failure, Out, collect_warnings, warn};
 
@@ -82,26 +82,18 @@ pub(super) async fn show(
 
 /// Returns the lags of these groups or of all, and whether no group is missing.
 async fn read(client: &mut Client, chosen: &[String]) -> Result<(Vec<GroupLag>, bool), Failure> {
-    let (mut names, mut is_complete) = (chosen.to_vec(), true);
+    let (mut lags, mut is_complete) = (Vec::new(), true);
     if chosen.is_empty() {
         let listing = groups::list(client).await?;
-        names.extend(listing.groups.into_iter().map(|group| group.name));
+        lags = lag::read_listed(client, &listing.groups).await?;
         is_complete = listing.is_complete;
     }
-    let mut lags = Vec::new();
-    for name in &names {
-        match lag::read(client, name).await {
-            Ok(group) if group.partitions.is_empty() && !group.total.is_partial() => {}
-            Ok(group) => {
-                if let Some(caveat) = group.caveat() {
-                    warn(&caveat);
-                }
-                lags.push(group);
-            }
-            // A listed group may be gone by now, or have a type that cannot be described.
-            Err(error) if chosen.is_empty() && error.code() == Some(GROUP_ID_NOT_FOUND) => {}
-            Err(error) => return Err(error.into()),
-        }
+    for name in chosen {
+        lags.push(lag::read(client, name).await?);
+    }
+    lags.retain(|group| !group.partitions.is_empty() || group.total.is_partial());
+    for caveat in lags.iter().filter_map(GroupLag::caveat) {
+        warn(&caveat);
     }
     Ok((lags, is_complete))
 }

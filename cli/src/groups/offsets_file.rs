@@ -2,9 +2,9 @@
 
 use highwater_client::Committed;
 use serde_json::Value;
+use unicode_width::UnicodeWidthStr;
 
-use crate::out::{cell, warn};
-use crate::text::content_lines;
+use crate::out::{cell, escape, warn};
 
 /// The names of the offset column in a header. The first that is present is used.
 const OFFSET_COLUMNS: [&str; 6] = [
@@ -47,7 +47,8 @@ impl Layout {
     fn without_header(row: &[String]) -> Option<Self> {
         let width = row.len();
         let used = row.iter().skip_while(|field| field.is_empty()).count();
-        (3..=4).contains(&used).then(|| Self {
+        let fits = (3..=4).contains(&used) && row[width - 2].parse::<i32>().is_ok();
+        fits.then(|| Self {
             group: (used == 4).then(|| width - 4),
             topic: width - 3,
             partition: width - 2,
@@ -56,9 +57,14 @@ impl Layout {
         })
     }
 
-    fn fits(&self, row: &[String]) -> bool {
+    /// Returns the last column that is needed.
+    fn last(&self) -> usize {
         let last = self.topic.max(self.partition).max(self.offset);
-        (last.max(self.group.unwrap_or(0)) + 1..=self.width).contains(&row.len())
+        last.max(self.group.unwrap_or(0))
+    }
+
+    fn fits(&self, row: &[String]) -> bool {
+        (self.last() + 1..=self.width).contains(&row.len())
     }
 }
 
@@ -66,17 +72,10 @@ impl Layout {
 pub(super) fn parse(file: &str, group: &str) -> Result<Committed, String> {
     let rows = match file.trim_start().starts_with(['[', '{']) {
         true => json_rows(file)?,
-        false => content_lines(file)
-            .map(|(number, line)| (format!("line {number}"), fields(line)))
-            .collect(),
+        false => text_rows(file, group),
     };
     let (mut offsets, mut layout, mut other_group) = (Committed::new(), None, None);
-    for (place, mut row) in rows {
-        // Spreadsheets add empty rows and columns, and Excel's `sep=` line.
-        while row.pop_if(|field| field.is_empty()).is_some() {}
-        if row.is_empty() || row[0].starts_with("sep=") {
-            continue;
-        }
+    for (place, row) in rows {
         if let Some(header) = Layout::from_header(&row) {
             layout = Some(header);
             continue;
@@ -86,7 +85,8 @@ pub(super) fn parse(file: &str, group: &str) -> Result<Committed, String> {
         if let Some(other) = at
             .group
             .map(|column| &row[column])
-            .filter(|name| *name != group)
+            // A table has the name escaped and padded.
+            .filter(|name| *name != group && *name != escape(group).trim())
         {
             other_group = Some(other.clone());
             continue;
@@ -135,22 +135,98 @@ pub(super) fn parse(file: &str, group: &str) -> Result<Committed, String> {
     }
 }
 
-/// Splits a line at commas, semicolons or tabs, or else at spaces. A field may be quoted.
-fn fields(line: &str) -> Vec<String> {
-    let Some(separator) = ['\t', ';', ',', '|']
-        .into_iter()
-        .find(|separator| line.contains(*separator))
-    else {
-        return line.split_whitespace().map(str::to_owned).collect();
+/// How the lines of a text file are divided. The first line decides, because users' names can contain any separator.
+#[derive(Clone, Copy)]
+enum Division {
+    /// A field may be quoted.
+    At(char),
+    Spaces {
+        /// The width of a first column of group names, if the header is aligned as that of `groups lag`.
+        group_width: Option<usize>,
+        /// The columns to keep, if the header has further ones that are not needed.
+        columns: Option<usize>,
+    },
+}
+
+impl Division {
+    const SPACES: Self = Self::Spaces {
+        group_width: None,
+        columns: None,
     };
-    let mut is_quoted = false;
-    let fields = line.split(|c| {
-        is_quoted ^= c == '"';
-        c == separator && !is_quoted
-    });
-    fields
-        .map(|field| field.trim().trim_matches(['"', '\'']).trim().to_owned())
-        .collect()
+
+    /// Returns the first division with which `fits` accepts the line.
+    fn find(line: &str, fits: fn(&[String]) -> Option<Layout>) -> Option<(Self, Layout)> {
+        let mut all = ['\t', ';', ',', '|']
+            .map(Self::At)
+            .into_iter()
+            .chain([Self::SPACES]);
+        all.find_map(|division| Some((division, fits(&division.fields(line))?)))
+    }
+
+    fn of_header(line: &str) -> Option<Self> {
+        let (division, layout) = Self::find(line, Layout::from_header)?;
+        let Self::Spaces { .. } = division else {
+            return Some(division);
+        };
+        let begins_with_group = (layout.group, layout.topic) == (Some(0), 1);
+        let topic_at = line.to_ascii_lowercase().find("  topic");
+        Some(Self::Spaces {
+            group_width: topic_at.filter(|_| begins_with_group).map(|at| at + 2),
+            columns: Some(layout.last() + 1).filter(|needed| *needed < layout.width),
+        })
+    }
+
+    fn fields(self, line: &str) -> Vec<String> {
+        let mut fields = match self {
+            Self::At(separator) => {
+                let mut is_quoted = false;
+                let fields = line.trim().split(|c| {
+                    is_quoted ^= c == '"';
+                    c == separator && !is_quoted
+                });
+                Vec::from_iter(fields.map(|field| field.trim().trim_matches(['"', '\'']).trim()))
+            }
+            Self::Spaces {
+                group_width,
+                columns,
+            } => {
+                let mut starts = line
+                    .match_indices("  ")
+                    .flat_map(|(at, _)| [at + 2, at + 3]);
+                let is_topic = |at: &usize| line.get(..*at).map(str::width) == group_width;
+                let topic_at = group_width.and_then(|_| starts.find(is_topic));
+                let (group, rest) = line.split_at(topic_at.unwrap_or(0));
+                let fields = topic_at.map(|_| group.trim()).into_iter();
+                let fields = fields.chain(rest.split_whitespace());
+                Vec::from_iter(fields.take(columns.unwrap_or(usize::MAX)))
+            }
+        };
+        // Spreadsheets add empty columns.
+        while fields.pop_if(|field| field.is_empty()).is_some() {}
+        fields.into_iter().map(str::to_owned).collect()
+    }
+}
+
+/// Returns the fields of each line. It skips comments, and the empty rows and the `sep=` line that spreadsheets add.
+fn text_rows(file: &str, group: &str) -> Vec<(String, Vec<String>)> {
+    let (mut rows, mut division) = (Vec::new(), None);
+    for (number, line) in (1..).zip(file.lines().flat_map(|line| line.split('\r'))) {
+        let text = line.trim();
+        let is_comment =
+            text.starts_with('#') && !(group.starts_with('#') && text.starts_with(group));
+        let is_empty = text
+            .chars()
+            .all(|c| c.is_whitespace() || ",;|\"".contains(c));
+        if is_comment || is_empty || rows.is_empty() && text.trim_matches('"').starts_with("sep=") {
+            continue;
+        }
+        let header = Division::of_header(line);
+        let of_first_row = || Some(Division::find(line, Layout::without_header)?.0);
+        division = header.or(division).or_else(of_first_row);
+        let fields = division.map_or_else(|| vec![text.to_owned()], |it| it.fields(line));
+        rows.push((format!("line {number}"), fields));
+    }
+    rows
 }
 
 /// Turns each object of a JSON array into a header and a row.
@@ -192,6 +268,32 @@ mod tests {
         ] {
             assert_eq!(parse(file, "g").as_ref(), Ok(&expected), "{file}");
         }
+    }
+
+    #[test]
+    fn the_table_of_groups_lag_is_read_whatever_its_names() {
+        let groups = [
+            "Audit Service",
+            "Audit",
+            "a,b",
+            "a;b|c",
+            "#1",
+            "日本  語",
+            "a\tb",
+            "\"q",
+            " g t 0 1",
+            "sep=,",
+        ];
+        let rows = (0..).zip(groups).map(|(offset, group)| {
+            serde_json::json!({"group": group, "topic": "t", "partition": 0, "committed": offset, "client": "x, y; z|1 2"})
+        });
+        let table = crate::out::table(&crate::groups::lag::COLUMNS, &Vec::from_iter(rows));
+        for (offset, group) in (0..).zip(groups) {
+            let expected = Committed::from([("t".to_owned(), [(0, offset)].into())]);
+            assert_eq!(parse(&table.join("\n"), group), Ok(expected), "{group}");
+        }
+        let export = parse("a;b;c d,t,0,5\na|b,t,0,6", "a;b;c d").unwrap();
+        assert_eq!(export["t"][&0], 5);
     }
 
     #[test]

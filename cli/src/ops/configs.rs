@@ -5,6 +5,7 @@ pub(crate) mod effects;
 use clap::ValueEnum;
 use highwater_client::admin::brokers::{BROKER_RESOURCE, api_versions_request};
 use highwater_client::{Client, Error, Whom};
+use highwater_core::metadata::dynamic_configs;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use highwater_core::wire::generated::incremental_alter_configs_request::{
@@ -13,6 +14,7 @@ use highwater_core::wire::generated::incremental_alter_configs_request::{
 use highwater_core::wire::generated::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 
 use crate::out::Failure;
+use crate::{text, time, units};
 
 /// A name and a value.
 pub(crate) type Pair = (String, String);
@@ -23,7 +25,7 @@ pub(crate) const DELETE: i8 = 1;
 pub(crate) const APPEND: i8 = 2;
 pub(crate) const SUBTRACT: i8 = 3;
 
-const TOPIC_RESOURCE: i8 = 2;
+pub(crate) const TOPIC_RESOURCE: i8 = 2;
 
 const INVALID_REQUEST: i16 = 42;
 
@@ -33,6 +35,8 @@ pub(crate) struct Setting {
     /// `None` if it is not set, or is secret.
     pub(crate) value: Option<String>,
     pub(crate) source: &'static str,
+    /// True if the value is the resource's own override.
+    pub(crate) is_own: bool,
     /// The value that applies without the resource's own override, if the broker reports it.
     pub(crate) inherited: Option<String>,
     pub(crate) description: Option<String>,
@@ -48,7 +52,7 @@ pub(crate) enum Kind {
     /// A broker, by ID, or `all` for the cluster-wide defaults.
     #[value(alias = "brokers")]
     Broker,
-    /// The log levels of an Apache Kafka broker, by ID. A Highwater broker does not support this.
+    /// A broker's log levels, by ID, such as root=DEBUG. They last until it restarts.
     #[value(alias = "broker-loggers")]
     BrokerLogger,
     /// A consumer, share or Streams group, by name. The group need not exist yet.
@@ -56,14 +60,43 @@ pub(crate) enum Kind {
     Group,
 }
 
-/// Adds a hint if a broker rejects a request for its log levels.
-fn explain(kind: Kind, error: Error) -> Failure {
-    match (kind, error.code()) {
-        (Kind::BrokerLogger, Some(INVALID_REQUEST)) => Failure::Said(format!(
-            "{error}; a Highwater broker cannot show or change log levels at run time: restart it with --log FILTER"
-        )),
-        _ => error.into(),
-    }
+/// Converts a duration such as `3d`, or a size such as `10GiB`, to the unit that the config's name ends with.
+pub(crate) fn in_plain_unit(name: &str, value: &str) -> Result<String, Failure> {
+    let is_size = [".bytes", ".size", ".throttled.rate", ".bytes.per.second"];
+    let converted = match value.trim() {
+        value if value.is_empty() || value.parse::<f64>().is_ok() => Ok(value.to_owned()),
+        value if name.ends_with(".ms") => {
+            time::duration(value).map(|it| it.as_millis().to_string())
+        }
+        value if is_size.iter().any(|end| name.ends_with(end)) && !name.ends_with(".pool.size") => {
+            units::size(value).map(|bytes| bytes.to_string())
+        }
+        value => Ok(value.to_owned()),
+    };
+    converted.map_err(|why| Failure::Said(format!("{name}={value}: {why} (INVALID_CONFIG)")))
+}
+
+/// As [`in_plain_unit`], for what a user has typed as `NAME=VALUE`.
+pub(crate) fn in_plain_units(configs: &[Pair]) -> Result<Vec<Pair>, Failure> {
+    let convert = |(name, value): &Pair| {
+        let name = name.trim();
+        Ok((name.to_owned(), in_plain_unit(name, value)?))
+    };
+    configs.iter().map(convert).collect()
+}
+
+/// Adds a suggestion if a broker has rejected one of `names` that is close to a known config.
+pub(crate) fn explain<'a>(
+    error: Error,
+    resource_type: i8,
+    mut names: impl Iterator<Item = &'a str>,
+) -> Failure {
+    let (known, text) = (dynamic_configs(), error.to_string());
+    let known = known.iter().filter(|one| one.0 as i8 == resource_type);
+    let known = known.map(|one| one.1);
+    let unknown = names.find(|name| text.contains(name) && known.clone().all(|one| one != *name));
+    let hint = unknown.map(|name| text::suggest(name, known));
+    Failure::Said(text + &hint.unwrap_or_default())
 }
 
 /// Returns the effective value of a numeric topic config, or `None` if the broker does not report it.
@@ -119,8 +152,7 @@ pub(crate) async fn read(
     name: &str,
     all: bool,
 ) -> Result<Vec<Setting>, Failure> {
-    let configs = describe_resource(client, resource(kind, name)?, name, all, false).await;
-    configs.map_err(|error| explain(kind, error))
+    Ok(describe_resource(client, resource(kind, name)?, name, all, false).await?)
 }
 
 /// Returns the configs that were set at run time for a broker that is down. Returns `None` for any other resource.
@@ -158,7 +190,7 @@ pub(crate) async fn read_described(
     match describe_resource(client, resource(kind, name)?, name, true, true).await {
         // Before Kafka 2.6 the request has no such field.
         Err(Error::Protocol(_)) => read(client, kind, name, true).await,
-        settings => settings.map_err(|error| explain(kind, error)),
+        settings => Ok(settings?),
     }
 }
 
@@ -221,6 +253,7 @@ async fn describe_resource(
         name: one.name.to_string(),
         value: one.value.as_ref().map(Str::to_string),
         source: origin(one.config_source),
+        is_own: origin(one.config_source) == own_source,
         inherited: effects::inherited(one, own_source),
         description: one.documentation.as_ref().map(Str::to_string),
         is_read_only: one.read_only,
@@ -236,6 +269,7 @@ fn origin(source: i8) -> &'static str {
         3 => "all-brokers",
         4 => "config-file",
         5 => "default",
+        6 => "logger",
         8 => "group",
         _ => "other",
     }
@@ -297,6 +331,12 @@ pub(crate) async fn alter(
             })
         })
         .await
-        .map_err(|error| explain(kind, error))?;
+        .map_err(|error| {
+            let names = request.resources[0]
+                .configs
+                .iter()
+                .map(|one| one.name.as_str());
+            explain(error, resource_type, names)
+        })?;
     Ok(())
 }

@@ -11,7 +11,8 @@ use highwater_core::wire::Str;
 use highwater_core::wire::generated::list_groups_response::ListedGroup;
 use highwater_core::wire::generated::{
     ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest,
-    StreamsGroupDescribeRequest, consumer_group_describe_response, describe_groups_response,
+    ShareGroupDescribeRequest, StreamsGroupDescribeRequest, consumer_group_describe_response,
+    describe_groups_response,
 };
 
 use crate::ops::topics;
@@ -27,6 +28,7 @@ pub(crate) struct Listed {
     pub(crate) name: String,
     pub(crate) state: Option<String>,
     pub(crate) kind: Option<String>,
+    pub(crate) coordinator: i32,
 }
 
 pub(crate) struct Listing {
@@ -71,12 +73,13 @@ pub(crate) struct Tasks {
 }
 
 impl Listed {
-    pub(crate) fn new(group: &ListedGroup) -> Self {
+    pub(crate) fn new(group: &ListedGroup, coordinator: i32) -> Self {
         let text = |text: &Str| (!text.is_empty()).then(|| text.to_lowercase());
         Self {
             name: group.group_id.to_string(),
             state: text(&group.group_state),
             kind: text(&group.group_type),
+            coordinator,
         }
     }
 
@@ -87,6 +90,23 @@ impl Listed {
     /// Returns true if the group has no members.
     pub(crate) fn is_stopped(&self) -> bool {
         self.state.as_deref() == Some("empty")
+    }
+
+    /// Returns the description of a group without members, but for its assignor.
+    pub(crate) fn describe_if_stopped(&self) -> Option<Described> {
+        let kind = match self.kind.as_deref() {
+            None | Some("classic") => GroupType::Classic,
+            Some("consumer") => GroupType::Consumer,
+            Some("share") => GroupType::Share,
+            Some("streams") => GroupType::Streams,
+            Some(_) => return None,
+        };
+        self.is_stopped().then(|| Described {
+            kind,
+            state: "empty".to_owned(),
+            assignor: String::new(),
+            members: Vec::new(),
+        })
     }
 }
 
@@ -102,7 +122,7 @@ pub(crate) async fn list(client: &mut Client) -> Result<Listing, Error> {
     let mut groups = BTreeMap::new();
     for broker in client.brokers().await? {
         for one in on_broker(client, broker).await? {
-            groups.insert(one.group_id.clone(), Listed::new(&one));
+            groups.insert(one.group_id.clone(), Listed::new(&one, broker));
         }
     }
     let is_complete = match client.topic(&OFFSETS_TOPIC, false).await {
@@ -146,15 +166,15 @@ pub(crate) async fn delete_group(client: &mut Client, group: &str) -> Result<(),
         .map(drop)
 }
 
-/// Describes the groups that have members and commit offsets, in few requests to their coordinator. A group with an error is left out.
+/// Describes the groups that have members, in few requests to their coordinator. A group with an error is left out.
 pub(crate) async fn describe_running(
     client: &mut Client,
     broker: i32,
-    groups: &[Listed],
+    groups: &[&Listed],
 ) -> Result<BTreeMap<String, Described>, Error> {
     let batches = |kind: &str| {
         let is_wanted =
-            |one: &&Listed| !one.is_stopped() && one.kind.as_deref().unwrap_or("classic") == kind;
+            |one: &&&Listed| !one.is_stopped() && one.kind.as_deref().unwrap_or("classic") == kind;
         let names = Vec::from_iter(
             groups
                 .iter()
@@ -192,6 +212,16 @@ pub(crate) async fn describe_running(
         let described = client.once(whom, &request).await?.groups.into_iter();
         for one in described.filter(|one| one.error_code == 0) {
             found.insert(one.group_id.to_string(), streams::convert(one));
+        }
+    }
+    for group_ids in batches("share") {
+        let request = ShareGroupDescribeRequest {
+            group_ids,
+            ..Default::default()
+        };
+        let described = client.once(whom, &request).await?.groups.into_iter();
+        for one in described.filter(|one| one.error_code == 0) {
+            found.insert(one.group_id.to_string(), super::share::convert(one));
         }
     }
     Ok(found)

@@ -1,14 +1,18 @@
 //! How far a group is behind.
 
+mod fetch;
+
 use std::collections::BTreeMap;
 
-use highwater_client::{Client, Committed, Error, When};
-use highwater_core::{ErrorCode, Offset};
+use highwater_client::Committed;
+use highwater_core::Offset;
 
 use super::figure::Figure;
-use super::groups::{self, Described, GroupType};
+use super::groups::Described;
 use super::share;
 use crate::out::warn;
+use fetch::{Group, Logs, Progress};
+pub(crate) use fetch::{log_offsets, read, read_listed};
 
 pub(crate) struct GroupLag {
     pub(crate) name: String,
@@ -89,38 +93,37 @@ pub(crate) fn may_lack_partitions(
                 .any(|(topic, partitions)| partitions.len() < count(topic)))
 }
 
-pub(crate) async fn read(client: &mut Client, name: &str) -> Result<GroupLag, Error> {
-    let mut group = GroupLag {
-        name: name.to_owned(),
-        described: groups::describe(client, name).await?,
-        partitions: Vec::new(),
-        total: Figure::default(),
-    };
-    match group.described.kind {
-        GroupType::Share => group.read_backlogs(client).await?,
-        _ => group.read_offsets(client).await?,
-    }
-    let mut clients = BTreeMap::<_, Vec<String>>::new();
-    for member in &group.described.members {
-        for (topic, partitions) in &member.share {
-            for partition in partitions {
-                clients
-                    .entry((topic.clone(), *partition))
-                    .or_default()
-                    .push(member.client.to_string());
+impl GroupLag {
+    fn new(read: Group, logs: &Logs) -> Self {
+        let mut group = Self {
+            name: read.name,
+            described: read.described,
+            partitions: Vec::new(),
+            total: Figure::default(),
+        };
+        match &read.progress {
+            Progress::Commits(tracked) => group.add_commits(tracked, logs),
+            Progress::Share(offsets) => group.add_backlogs(offsets, logs),
+        }
+        let mut clients = BTreeMap::<_, Vec<String>>::new();
+        for member in &group.described.members {
+            for (topic, partitions) in &member.share {
+                for partition in partitions {
+                    clients
+                        .entry((topic.as_str(), *partition))
+                        .or_default()
+                        .push(member.client.to_string());
+                }
             }
         }
+        for one in &mut group.partitions {
+            let own = clients.get(&(one.topic.as_str(), one.partition));
+            one.clients = own.cloned().unwrap_or_default();
+            group.total = group.total.plus(one.lag);
+        }
+        group
     }
-    for one in &mut group.partitions {
-        one.clients = clients
-            .remove(&(one.topic.clone(), one.partition))
-            .unwrap_or_default();
-        group.total = group.total.plus(one.lag);
-    }
-    Ok(group)
-}
 
-impl GroupLag {
     pub(crate) fn is_stopped(&self) -> bool {
         self.described.members.is_empty()
     }
@@ -161,34 +164,17 @@ impl GroupLag {
         })
     }
 
-    async fn read_offsets(&mut self, client: &mut Client) -> Result<(), Error> {
-        let tracked = tracked(client.committed(&self.name).await?, Some(&self.described));
-        let mut counts = BTreeMap::new();
-        for (topic, offsets) in &tracked {
-            // The offsets in a deleted topic are shown, but have no lag.
-            let mut existing = match client.partitions(topic, &[]).await {
-                Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition.code()) => {
-                    Vec::new()
-                }
-                existing => existing?,
-            };
-            counts.insert(topic.as_str(), existing.len());
-            existing.retain(|partition| offsets.contains_key(partition));
-            let uncommitted = Vec::from_iter(
-                existing
-                    .iter()
-                    .copied()
-                    .filter(|one| offsets[one].is_none()),
-            );
-            let starts = client
-                .offsets_at_hand(topic, &uncommitted, When::Start)
-                .await;
-            let ends = client.offsets_at_hand(topic, &existing, When::End).await;
+    fn add_commits(&mut self, tracked: &Tracked, logs: &Logs) {
+        let count = |topic: &str| logs.counts.get(topic).copied().unwrap_or(0);
+        for (topic, offsets) in tracked {
+            let [starts, ends] = [&logs.starts, &logs.ends].map(|all| all.get(topic));
+            let count = count(topic);
             for (&partition, &committed) in offsets {
-                let [start, end] = [&starts, &ends].map(|all| all.get(&partition).copied());
-                let lag = match existing.binary_search(&partition) {
-                    Ok(_) => of_partition(committed, start, end),
-                    Err(_) => Figure::default(),
+                let [start, end] = [starts, ends].map(|all| all?.get(&partition).copied());
+                // The offsets in a deleted topic are shown, but have no lag.
+                let lag = match usize::try_from(partition).is_ok_and(|index| index < count) {
+                    true => of_partition(committed, start, end),
+                    false => Figure::default(),
                 };
                 self.partitions.push(PartitionLag {
                     topic: topic.clone(),
@@ -202,21 +188,17 @@ impl GroupLag {
                 });
             }
         }
-        if may_lack_partitions(self.described.is_rebalancing(), &tracked, |topic| {
-            counts[topic]
-        }) {
+        if may_lack_partitions(self.described.is_rebalancing(), tracked, count) {
             self.total = Figure::unknown();
         }
-        Ok(())
     }
 
-    async fn read_backlogs(&mut self, client: &mut Client) -> Result<(), Error> {
-        for (topic, partitions) in share::offsets(client, &self.name).await? {
-            let indexes = Vec::from_iter(partitions.iter().map(|one| one.partition_index));
-            let ends = client.offsets_at_hand(&topic, &indexes, When::End).await;
+    fn add_backlogs(&mut self, offsets: &share::Offsets, logs: &Logs) {
+        for (topic, partitions) in offsets {
+            let ends = logs.ends.get(topic);
             for one in partitions {
                 if one.error_code != 0 {
-                    warn(&share::partition_error(&topic, &one).to_string());
+                    warn(&share::partition_error(topic, one).to_string());
                 }
                 // A broker reports -1 for what it does not know.
                 let known = |value: i64| (value >= 0 && one.error_code == 0).then_some(value);
@@ -225,7 +207,9 @@ impl GroupLag {
                     partition: one.partition_index,
                     committed: known(one.start_offset),
                     next: known(one.start_offset),
-                    end: ends.get(&one.partition_index).copied(),
+                    end: ends
+                        .and_then(|ends| ends.get(&one.partition_index))
+                        .copied(),
                     lag: Figure::new(known(one.lag)),
                     clients: Vec::new(),
                     deliveries: Some(Deliveries {
@@ -238,7 +222,6 @@ impl GroupLag {
                 });
             }
         }
-        Ok(())
     }
 }
 

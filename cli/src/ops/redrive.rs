@@ -200,7 +200,8 @@ impl Run<'_> {
                 Some(&offset) if offset > ends[partition] => {
                     return Err(Failure::Said(format!(
                         "{topic}-{partition}: the saved progress, offset {offset}, is beyond the log end; \
-                         use `highwater groups reset {progress}` to move it"
+                         use `highwater groups reset {}` to move it",
+                        highwater_client::shell::last_argument(&progress)
                     )));
                 }
                 Some(&offset) if offset < *next => warn(&format!(

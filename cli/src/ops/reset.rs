@@ -146,8 +146,8 @@ async fn scope(
     before: &Committed,
 ) -> Result<BTreeMap<String, BTreeSet<i32>>, Failure> {
     if selections.is_empty() {
-        let topics = before.iter().filter(|(_, offsets)| !offsets.is_empty());
-        selections.extend(topics.map(|(topic, _)| (topic.clone(), Vec::new())));
+        // A topic counts even if the group has committed only negative offsets there.
+        selections.extend(before.keys().map(|topic| (topic.clone(), Vec::new())));
     }
     if selections.is_empty() {
         return Err(Failure::Said(format!(

@@ -10,6 +10,7 @@ use highwater_core::wire::generated::alter_share_group_offsets_request::{
 use highwater_core::wire::generated::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
 use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use highwater_core::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
+use highwater_core::wire::generated::share_group_describe_response::DescribedGroup;
 use highwater_core::wire::generated::{
     AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest,
     DescribeShareGroupOffsetsRequest, ShareGroupDescribeRequest,
@@ -37,7 +38,10 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
             })
         })
         .await?;
-    let one = response.groups.remove(0);
+    Ok(convert(response.groups.remove(0)))
+}
+
+pub(super) fn convert(one: DescribedGroup) -> Described {
     let members = one.members.into_iter().map(|member| {
         let topics = member.assignment.topic_partitions.into_iter();
         Member {
@@ -50,12 +54,12 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
             tasks: None,
         }
     });
-    Ok(Described {
+    Described {
         kind: GroupType::Share,
         state: one.group_state.to_lowercase(),
         assignor: one.assignor_name.to_string(),
         members: members.collect(),
-    })
+    }
 }
 
 /// Returns the state of all partitions that the group has. A partition may have an error code instead.

@@ -2,7 +2,7 @@
 
 pub(crate) mod describe;
 
-pub(crate) use highwater_client::admin::topics::{every, is_offline, name};
+pub(crate) use highwater_client::admin::topics::{every, is_offline, name, named};
 use highwater_client::{Client, Error, Whom};
 use highwater_core::Offset;
 use highwater_core::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
@@ -20,7 +20,7 @@ use highwater_core::wire::generated::{
     DeleteTopicsRequest,
 };
 
-use super::configs::Pair;
+use super::configs::{self, Pair};
 use crate::out::Failure;
 
 /// How long the broker may take before it responds with REQUEST_TIMED_OUT.
@@ -38,18 +38,18 @@ pub(crate) struct NewTopic {
     pub(crate) assignment: Vec<Vec<i32>>,
     pub(crate) configs: Vec<Pair>,
     pub(crate) if_not_exists: bool,
+    /// The controller only checks the topic.
+    pub(crate) validate_only: bool,
 }
 
 /// Returns false if the topic exists and the options allow that.
 pub(crate) async fn create_topic(client: &mut Client, topic: NewTopic) -> Result<bool, Failure> {
     let name = &topic.name;
-    let configs = topic
-        .configs
-        .into_iter()
-        .map(|(name, value)| CreatableTopicConfig {
-            name: name.into(),
-            value: Some(value.into()),
-        });
+    let pairs = configs::in_plain_units(&topic.configs)?;
+    let configs = pairs.iter().map(|(name, value)| CreatableTopicConfig {
+        name: name.as_str().into(),
+        value: Some(value.as_str().into()),
+    });
     let assignments = (0..).zip(topic.assignment);
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
@@ -66,6 +66,7 @@ pub(crate) async fn create_topic(client: &mut Client, topic: NewTopic) -> Result
             ..CreatableTopic::default()
         }],
         timeout_ms: TIMEOUT_MS,
+        validate_only: topic.validate_only,
         ..CreateTopicsRequest::default()
     };
     let what = format!("cannot create topic {name}");
@@ -79,7 +80,10 @@ pub(crate) async fn create_topic(client: &mut Client, topic: NewTopic) -> Result
         Err(error) if topic.if_not_exists && error.code() == Some(TOPIC_ALREADY_EXISTS) => {
             Ok(false)
         }
-        Err(error) => Err(error.into()),
+        Err(error) => {
+            let names = pairs.iter().map(|(name, _)| name.as_str());
+            Err(configs::explain(error, configs::TOPIC_RESOURCE, names))
+        }
     }
 }
 

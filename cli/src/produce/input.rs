@@ -1,46 +1,20 @@
 //! Reads the input of `produce` and turns it into records.
 
-use std::fmt;
-use std::io::{BufReader, IsTerminal, Read};
+use std::io::{IsTerminal, Read};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use highwater_batches::{Header, Record};
-use serde_json::Value;
-use tokio::sync::mpsc;
+use memchr::memmem::Finder;
+use serde_json::value::RawValue;
 
 use super::lines::{Lines, MAX_BYTES, check_size};
+use super::read_ahead::{self, Entries, Entry, Origin, Writer};
 use super::schemas::Encoders;
 use super::{Input, InputFormat};
 use crate::out::{Failure, warn};
-use crate::{record_json, schema, text, time};
-
-/// How many records are read ahead of the broker.
-const READ_AHEAD: usize = 10_000;
-
-/// Where a record came from, for error messages.
-#[derive(Clone, Debug)]
-pub(super) struct Origin {
-    source: Arc<str>,
-    line: u64,
-}
-
-impl fmt::Display for Origin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, line {}", self.source, self.line)
-    }
-}
-
-#[derive(Debug)]
-pub(super) struct Entry {
-    pub(super) record: Record,
-    pub(super) partition: Option<i32>,
-    pub(super) origin: Origin,
-}
-
-/// Records in input order. An error is the last item.
-pub(super) type Entries = mpsc::Receiver<Result<Entry, String>>;
+use crate::record_json::{self, Fields};
+use crate::{schema, text, time};
 
 /// Returns the files to read, after checking that they exist. Standard input is `-`.
 pub(super) fn open(input: &Input) -> Result<Vec<PathBuf>, Failure> {
@@ -65,52 +39,77 @@ pub(super) fn read(
     {
         eprintln!("Type one record per line. Press Ctrl-D to finish.");
     }
-    let (sender, entries) = mpsc::channel(READ_AHEAD);
+    let (writer, entries) = read_ahead::channel();
     let spawned = schema::spawn_encoding(move || {
-        for path in paths {
-            let source = if path == Path::new("-") {
-                "standard input".into()
-            } else {
-                path.display().to_string().into()
-            };
-            let mut parser = Parser {
-                input: &input,
-                encoders: &encoders,
-                sender: &sender,
-                origin: Origin { source, line: 1 },
-                has_warned_of_seconds: false,
-            };
-            if let Err(why) = parser.read(&path) {
-                let _ = sender.blocking_send(Err(format!("{}: {why}", parser.origin)));
-                return;
-            }
-        }
+        let mut parser = Parser::new(&input, &encoders, writer);
+        let outcome = paths.iter().try_for_each(|path| {
+            let read = parser.read(path);
+            read.map_err(|why| format!("{}: {why}", parser.origin))
+        });
+        parser.writer.finish(outcome);
     });
     spawned.map_err(|error| Failure::Said(format!("cannot start to read the input: {error}")))?;
     Ok(entries)
 }
 
+type InputLines = Lines<Box<dyn Read + Send>>;
+
 struct Parser<'a> {
     input: &'a Input,
     encoders: &'a Encoders,
-    sender: &'a mpsc::Sender<Result<Entry, String>>,
+    writer: Writer,
+    key_separator: Option<Finder<'a>>,
+    /// What `--key` and `--header` give to every record.
+    key: Option<Bytes>,
+    headers: Vec<Header>,
     origin: Origin,
+    /// The time of the last read, which is the default timestamp.
+    now: i64,
     has_warned_of_seconds: bool,
 }
 
-impl Parser<'_> {
+impl<'a> Parser<'a> {
+    fn new(input: &'a Input, encoders: &'a Encoders, writer: Writer) -> Self {
+        let headers = input.header.iter().map(|(name, value)| Header {
+            name: name.clone().into(),
+            value: Some(value.clone().into()),
+        });
+        Self {
+            input,
+            encoders,
+            writer,
+            key_separator: input.key_separator.as_ref().map(Finder::new),
+            key: input.key.clone().map(Bytes::from),
+            headers: headers.collect(),
+            origin: Origin {
+                source: "",
+                line: 1,
+            },
+            now: 0,
+            has_warned_of_seconds: false,
+        }
+    }
+
     fn read(&mut self, path: &Path) -> Result<(), String> {
-        let file = BufReader::new(text::open(path).map_err(|error| error.to_string())?);
+        // Opening a named pipe blocks.
+        self.writer.flush()?;
+        let source = match path == Path::new("-") {
+            true => "standard input",
+            false => path.display().to_string().leak(),
+        };
+        self.origin = Origin { source, line: 1 };
+        let file = text::open(path).map_err(|error| error.to_string())?;
         if self.input.format == InputFormat::Raw {
             let mut value = Vec::new();
             file.take(MAX_BYTES as u64)
                 .read_to_end(&mut value)
                 .and_then(check_size)
                 .map_err(|error| error.to_string())?;
-            return self.emit(plain(None, value.into()), None);
+            self.now = time::now();
+            return self.emit_plain(None, value.into());
         }
-        let mut lines = Lines::new(file, self.input.delimiter.clone());
-        while let Some(line) = lines.next().map_err(|error| error.to_string())? {
+        let mut lines = Lines::new(file, self.input.delimiter.as_deref());
+        while let Some(line) = self.next_line(&mut lines)? {
             match self.input.format {
                 InputFormat::Json => self.json(&line, &mut lines)?,
                 _ => self.line(line)?,
@@ -120,7 +119,20 @@ impl Parser<'_> {
         Ok(())
     }
 
-    fn line(&self, line: Bytes) -> Result<(), String> {
+    fn next_line(&mut self, lines: &mut InputLines) -> Result<Option<Bytes>, String> {
+        loop {
+            if let Some(line) = lines.buffered().map_err(|error| error.to_string())? {
+                return Ok(Some(line));
+            }
+            self.writer.flush()?;
+            if !lines.read().map_err(|error| error.to_string())? {
+                return Ok(None);
+            }
+            self.now = time::now();
+        }
+    }
+
+    fn line(&mut self, mut line: Bytes) -> Result<(), String> {
         if self.origin.line == 1 && record_json::is_consume_output(&line) {
             warn(
                 "the input looks like the output of `consume -o json`, and each line is stored as a value; use --input json to copy the records",
@@ -136,17 +148,16 @@ impl Parser<'_> {
         if self.encoders.encodes_values() && !may_be_null && line.trim_ascii().is_empty() {
             return Ok(());
         }
-        let Some(separator) = &self.input.key_separator else {
-            return self.emit(plain(None, line), None);
+        let Some(finder) = &self.key_separator else {
+            return self.emit_plain(None, line);
         };
-        match line
-            .windows(separator.len())
-            .position(|window| window == separator)
-        {
-            Some(at) => self.emit(
-                plain(Some(line.slice(..at)), line.slice(at + separator.len()..)),
-                None,
-            ),
+        let separator = finder.needle();
+        match finder.find(&line) {
+            Some(at) => {
+                let key = line.split_to(at);
+                line.advance(separator.len());
+                self.emit_plain(Some(key), line)
+            }
             None if line.trim_ascii().is_empty() => Ok(()),
             None => Err(format!(
                 "no key separator '{}' in '{}'",
@@ -157,61 +168,68 @@ impl Parser<'_> {
     }
 
     /// Parses the JSON value that starts on `line`: a record, or an array of records. It may continue on later lines, as jq prints it.
-    fn json(
-        &mut self,
-        line: &[u8],
-        lines: &mut Lines<impl std::io::BufRead>,
-    ) -> Result<(), String> {
+    fn json(&mut self, line: &[u8], lines: &mut InputLines) -> Result<(), String> {
         if line.trim_ascii().is_empty() {
             return Ok(());
         }
+        // Most lines are one whole record.
+        if let Ok(fields) = serde_json::from_slice(line) {
+            return self.emit_json(fields);
+        }
         let (mut text, mut extra_lines, mut nesting) = (line.to_vec(), 0, Nesting::default());
         let mut is_open = nesting.is_open_after(line);
-        while is_open && let Some(line) = lines.next().map_err(|error| error.to_string())? {
+        while is_open && let Some(line) = self.next_line(lines)? {
             is_open = nesting.is_open_after(&line);
             check_size(text.len() + line.len()).map_err(|error| error.to_string())?;
             text.push(b'\n');
-            text.extend(line);
+            text.extend_from_slice(&line);
             extra_lines += 1;
         }
-        let records = match serde_json::from_slice(&text) {
-            Ok(Value::Array(records)) => records,
-            Ok(record) => vec![record],
-            Err(error) => {
-                return Err(format!(
-                    "invalid JSON: {error} of the value that starts here"
-                ));
-            }
+        let invalid = |error| format!("invalid JSON: {error} of the value that starts here");
+        let records: Vec<&RawValue> = match text.trim_ascii_start().starts_with(b"[") {
+            true => serde_json::from_slice(&text).map_err(invalid)?,
+            false => vec![serde_json::from_slice(&text).map_err(invalid)?],
         };
-        let count = records.len();
-        for (number, json) in (1..).zip(records) {
-            let parsed = record_json::parse(json, time::now());
-            let (record, partition) = parsed.map_err(|why| {
-                if count > 1 {
-                    format!("array element {number}: {why}")
-                } else {
-                    why
-                }
+        for (number, json) in (1..).zip(&records) {
+            let emitted = Fields::parse(json.get()).and_then(|fields| self.emit_json(fields));
+            emitted.map_err(|why| match records.len() {
+                1 => why,
+                _ => format!("array element {number}: {why}"),
             })?;
-            // Only a warning, because a copy must keep whatever timestamp the source has.
-            if time::SECONDS_LIKE.contains(&record.timestamp)
-                && !std::mem::replace(&mut self.has_warned_of_seconds, true)
-            {
-                warn(&format!(
-                    "{}: timestamp {} is read as milliseconds, which is {}; retention may delete the record at once",
-                    self.origin,
-                    record.timestamp,
-                    time::moment(record.timestamp)
-                ));
-            }
-            self.emit(record, partition)?;
         }
         self.origin.line += extra_lines;
         Ok(())
     }
 
+    fn emit_json(&mut self, fields: Fields) -> Result<(), String> {
+        let (record, partition) = fields.into_record(self.now)?;
+        // Only a warning, because a copy must keep whatever timestamp the source has.
+        if time::SECONDS_LIKE.contains(&record.timestamp)
+            && !std::mem::replace(&mut self.has_warned_of_seconds, true)
+        {
+            warn(&format!(
+                "{}: timestamp {} is read as milliseconds, which is {}; retention may delete the record at once",
+                self.origin,
+                record.timestamp,
+                time::moment(record.timestamp)
+            ));
+        }
+        self.emit(record, partition)
+    }
+
+    fn emit_plain(&mut self, key: Option<Bytes>, value: Bytes) -> Result<(), String> {
+        let record = Record {
+            offset: 0,
+            timestamp: self.now,
+            key,
+            value: Some(value),
+            headers: Vec::new(),
+        };
+        self.emit(record, None)
+    }
+
     /// Applies the options that affect every record, and queues the record.
-    fn emit(&self, mut record: Record, partition: Option<i32>) -> Result<(), String> {
+    fn emit(&mut self, mut record: Record, partition: Option<i32>) -> Result<(), String> {
         let input = self.input;
         let is_marker = |bytes: &Bytes| {
             input
@@ -223,33 +241,17 @@ impl Parser<'_> {
         record
             .value
             .take_if(|value| is_marker(value) || (input.tombstone && value.is_empty()));
-        if let Some(key) = &input.key {
-            record.key = Some(key.clone().into());
+        if self.key.is_some() {
+            record.key.clone_from(&self.key);
         }
         record.timestamp = input.timestamp.unwrap_or(record.timestamp);
-        let headers = input.header.iter().map(|(name, value)| Header {
-            name: name.clone().into(),
-            value: Some(value.clone().into()),
-        });
-        record.headers.extend(headers);
+        record.headers.extend_from_slice(&self.headers);
         self.encoders.encode(&mut record)?;
-        let entry = Entry {
+        self.writer.push(Entry {
             record,
             partition,
-            origin: self.origin.clone(),
-        };
-        self.sender
-            .blocking_send(Ok(entry))
-            .map_err(|_| "the producer has stopped".to_owned())
-    }
-}
-
-fn plain(key: Option<Bytes>, value: Bytes) -> Record {
-    Record {
-        timestamp: time::now(),
-        key,
-        value: Some(value),
-        ..Record::default()
+            origin: self.origin,
+        })
     }
 }
 

@@ -45,12 +45,12 @@ impl Layout {
         usize::try_from(partition).is_ok_and(|index| index < self.count)
     }
 
-    /// Returns a key's partition, even if it is offline. Without a key, `round` selects a partition that has a leader.
-    pub(super) fn choose(&self, key: Option<&[u8]>, round: usize) -> i32 {
+    /// Returns a key's partition, even if it is offline. Without a key, `turn` selects a partition that has a leader.
+    pub(super) fn choose(&self, key: Option<&[u8]>, turn: usize) -> i32 {
         match key {
             Some(key) => partition_of(key, self.count) as i32,
-            None if self.online.is_empty() => (round % self.count) as i32,
-            None => self.online[round % self.online.len()],
+            None if self.online.is_empty() => (turn % self.count) as i32,
+            None => self.online[turn % self.online.len()],
         }
     }
 }

@@ -1,14 +1,18 @@
 //! Splits a byte stream into lines.
 
-use std::collections::VecDeque;
-use std::io::{self, BufRead, Read as _};
+use std::io::{self, ErrorKind, Read};
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes, BytesMut};
+use memchr::memmem::Finder;
 
 const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
 
 /// Limits what is read before a record is complete. In base64, the largest request that brokers accept by default has 134 MiB.
 pub(super) const MAX_BYTES: usize = 256 << 20;
+
+/// The size of a new buffer, and the least that a read asks for.
+const BUFFER_BYTES: usize = 512 << 10;
+const MIN_READ_BYTES: usize = 16 << 10;
 
 pub(super) fn check_size(bytes: usize) -> io::Result<()> {
     if bytes >= MAX_BYTES {
@@ -20,73 +24,100 @@ pub(super) fn check_size(bytes: usize) -> io::Result<()> {
     Ok(())
 }
 
-/// The lines of an input, without their line ends.
+/// The lines of an input, without their line ends. They share the memory of the reads that brought them.
 pub(super) struct Lines<R> {
     input: R,
-    /// With an explicit delimiter, no other byte is removed.
-    delimiter: Option<Bytes>,
+    delimiter: Finder<'static>,
+    /// False with an explicit delimiter, where no other byte is removed.
+    is_text: bool,
+    /// `searched <= filled <= buffer.len()`. No delimiter begins before `searched`.
+    buffer: BytesMut,
+    searched: usize,
+    filled: usize,
     is_first: bool,
-    /// The remaining lines of an input whose lines end with CR.
-    pending: VecDeque<Bytes>,
+    has_ended: bool,
 }
 
-impl<R: BufRead> Lines<R> {
-    pub(super) fn new(input: R, delimiter: Option<Bytes>) -> Self {
+impl<R: Read> Lines<R> {
+    pub(super) fn new(input: R, delimiter: Option<&[u8]>) -> Self {
         Self {
             input,
-            delimiter,
+            delimiter: Finder::new(delimiter.unwrap_or(b"\n")).into_owned(),
+            is_text: delimiter.is_none(),
+            buffer: BytesMut::new(),
+            searched: 0,
+            filled: 0,
             is_first: true,
-            pending: VecDeque::new(),
+            has_ended: false,
         }
     }
 
-    pub(super) fn next(&mut self) -> io::Result<Option<Bytes>> {
-        if let Some(line) = self.pending.pop_front() {
-            return Ok(Some(line));
+    /// Returns the next line if it has been read. Otherwise call [`Self::read`].
+    pub(super) fn buffered(&mut self) -> io::Result<Option<Bytes>> {
+        let delimiter_len = self.delimiter.needle().len();
+        let found = self
+            .delimiter
+            .find(&self.buffer[self.searched..self.filled]);
+        let (len, end) = match found.map(|at| self.searched + at) {
+            Some(at) => (at, at + delimiter_len),
+            None if self.has_ended && self.filled > 0 => (self.filled, self.filled),
+            None => {
+                self.searched = self.filled.saturating_sub(delimiter_len - 1);
+                return check_size(self.filled).map(|()| None);
+            }
+        };
+        check_size(end)?;
+        if std::mem::take(&mut self.is_first) && self.is_text {
+            self.examine_first_line(end)?;
+            return self.buffered();
         }
-        let delimiter = self.delimiter.as_deref().unwrap_or(b"\n");
-        let mut line = Vec::new();
-        let mut input = (&mut self.input).take(MAX_BYTES as u64);
-        while input.read_until(delimiter[delimiter.len() - 1], &mut line)? > 0
-            && !line.ends_with(delimiter)
-        {}
-        check_size(line.len())?;
-        let is_first = std::mem::take(&mut self.is_first) && self.delimiter.is_none();
-        if is_first && line.starts_with(UTF8_BOM) {
-            line.drain(..UTF8_BOM.len());
-        }
-        if line.is_empty() {
-            return Ok(None);
-        }
-        if is_first
-            && matches!(
-                line[..],
-                [0xff, 0xfe, 1..=0xff, 0, ..] | [0xfe, 0xff, 0, 1..=0xff, ..] | [0xff, 0xfe, b'\n']
-            )
-        {
+        let mut line = self.buffer.split_to(end);
+        (self.searched, self.filled) = (0, self.filled - end);
+        line.truncate(len - usize::from(self.is_text && line[..len].ends_with(b"\r")));
+        Ok(Some(line.freeze()))
+    }
+
+    /// Handles a byte order mark and CR line ends. The first line ends at `end`.
+    fn examine_first_line(&mut self, end: usize) -> io::Result<()> {
+        let line = &self.buffer[..end];
+        if matches!(
+            line,
+            [0xff, 0xfe, 1..=0xff, 0, ..] | [0xfe, 0xff, 0, 1..=0xff, ..] | [0xff, 0xfe, b'\n']
+        ) {
             return Err(io::Error::other(
                 "the input is UTF-16; convert it to UTF-8, or use --input raw or --delimiter for binary data",
             ));
         }
-        if line.ends_with(delimiter) {
-            line.truncate(line.len() - delimiter.len());
-        } else if is_first
-            && line
-                .iter()
-                .all(|byte| *byte >= b' ' || b"\t\r".contains(byte))
+        // Text without any LF has CR line ends. Elsewhere a lone CR is data, as in a binary value.
+        if !line.ends_with(b"\n")
+            && (line.iter()).all(|byte| *byte >= b' ' || b"\t\r".contains(byte))
         {
-            // Text without any LF has CR line ends. Elsewhere a lone CR is data, as in a binary value.
-            line.pop_if(|last| *last == b'\r');
-            self.pending = line
-                .split(|byte| *byte == b'\r')
-                .map(Bytes::copy_from_slice)
-                .collect();
-            return Ok(self.pending.pop_front());
+            self.delimiter = Finder::new(b"\r");
         }
-        if self.delimiter.is_none() {
-            line.pop_if(|last| *last == b'\r');
+        if line.starts_with(UTF8_BOM) {
+            self.buffer.advance(UTF8_BOM.len());
+            self.filled -= UTF8_BOM.len();
         }
-        Ok(Some(line.into()))
+        self.searched = 0;
+        Ok(())
+    }
+
+    /// Waits for more input. Returns false if it had ended before.
+    pub(super) fn read(&mut self) -> io::Result<bool> {
+        if self.has_ended {
+            return Ok(false);
+        }
+        if self.buffer.len() - self.filled < MIN_READ_BYTES {
+            let mut larger = BytesMut::zeroed(BUFFER_BYTES.max(2 * self.filled));
+            larger[..self.filled].copy_from_slice(&self.buffer[..self.filled]);
+            self.buffer = larger;
+        }
+        match self.input.read(&mut self.buffer[self.filled..]) {
+            Ok(count) => (self.filled, self.has_ended) = (self.filled + count, count == 0),
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+        Ok(true)
     }
 }
 
@@ -94,9 +125,34 @@ impl<R: BufRead> Lines<R> {
 mod tests {
     use super::*;
 
-    fn split(input: &[u8], delimiter: Option<&'static str>) -> Vec<Bytes> {
-        let mut lines = Lines::new(input, delimiter.map(Bytes::from));
-        std::iter::from_fn(|| lines.next().unwrap()).collect()
+    fn read_all(input: impl Read, delimiter: Option<&str>) -> io::Result<Vec<Bytes>> {
+        let (mut lines, mut all) = (Lines::new(input, delimiter.map(str::as_bytes)), Vec::new());
+        loop {
+            match lines.buffered()? {
+                Some(line) => all.push(line),
+                None if lines.read()? => {}
+                None => return Ok(all),
+            }
+        }
+    }
+
+    /// Also checks that it does not matter where a read ends.
+    fn split(input: &[u8], delimiter: Option<&str>) -> Vec<Bytes> {
+        let whole = read_all(input, delimiter).unwrap();
+        for at in 0..input.len() {
+            let (first, second) = input.split_at(at);
+            assert_eq!(
+                read_all(Read::chain(first, second), delimiter).unwrap(),
+                whole
+            );
+        }
+        whole
+    }
+
+    #[test]
+    fn lines_continue_in_the_next_buffer() {
+        let lines = [7, BUFFER_BYTES - 9, 0, 3 * BUFFER_BYTES, 5].map(|len| "x".repeat(len));
+        assert!(read_all(lines.join("\r\n").as_bytes(), None).unwrap() == lines);
     }
 
     #[test]
@@ -120,15 +176,13 @@ mod tests {
 
     #[test]
     fn an_endless_line_is_rejected() {
-        let mut lines = Lines::new(io::BufReader::new(io::repeat(b'a')), None);
-        assert!(lines.next().unwrap_err().to_string().contains("256 MiB"));
+        let error = read_all(io::repeat(b'a'), None).unwrap_err();
+        assert!(error.to_string().contains("256 MiB"));
     }
 
     #[test]
     fn utf16_is_rejected() {
-        let error = Lines::new(&b"\xff\xfea\0\n\0"[..], None)
-            .next()
-            .unwrap_err();
+        let error = read_all(&b"\xff\xfea\0\n\0"[..], None).unwrap_err();
         assert!(error.to_string().contains("UTF-16"));
     }
 }

@@ -1,15 +1,20 @@
-//! Groups records into batches and sends them with the library's producer.
+//! Sends records with the library's producer, in rounds of what has arrived.
+//!
+//! In a round all partitions are written at the same time. Each has one batch in flight, so that no record is stored after one that
+//! its partition has rejected.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::Cell;
 use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use highwater_batches::Record;
 use highwater_client::{Acks, Client, Config, Error, KafkaProducer};
 use highwater_core::records::HEADER_LEN;
 
 use super::Produce;
-use super::input::{Entries, Entry};
 use super::layout::Layout;
+use super::read_ahead::{Entries, Entry, Origin, READ_AHEAD_BYTES, max_size};
 use crate::ops::configs;
 use crate::out::{Failure, warn};
 
@@ -37,17 +42,67 @@ pub(super) struct Sender<'a> {
     producer: KafkaProducer,
     layout: Layout,
     /// Selects the partition for the next records without a key.
-    round: usize,
+    turn: usize,
     /// Shrinks when the broker rejects a batch as too large.
-    batch_bytes: usize,
-    stored: u64,
+    batch_bytes: Cell<usize>,
+    stored: Cell<u64>,
 }
 
-/// The records for one partition, and the index of each among the records that are sent together.
+/// The records that are sent together.
+#[derive(Default)]
+struct Round {
+    /// By partition.
+    queues: Vec<Queue>,
+    count: usize,
+    memory: usize,
+    /// The size of the records without a key that went to the current turn's partition.
+    turn_bytes: usize,
+}
+
+/// The records for one partition.
 #[derive(Default)]
 struct Queue {
     records: Vec<Record>,
-    indexes: Vec<usize>,
+    /// For each record: its index in the round, the partition that the input names, and its origin.
+    sources: Vec<(usize, Option<i32>, Origin)>,
+}
+
+/// Why a partition has not stored its records from `sent` on.
+struct Unsent {
+    partition: usize,
+    sent: usize,
+    error: Error,
+}
+
+impl Round {
+    fn source(&self, unsent: &Unsent) -> (usize, Origin) {
+        let (index, _, origin) = self.queues[unsent.partition].sources[unsent.sent];
+        (index, origin)
+    }
+
+    /// Returns the unsent records in input order.
+    fn into_entries(mut self, failed: &[Unsent]) -> Vec<Entry> {
+        let mut left = Vec::new();
+        for unsent in failed {
+            let queue = std::mem::take(&mut self.queues[unsent.partition]);
+            left.extend(
+                queue
+                    .sources
+                    .into_iter()
+                    .zip(queue.records)
+                    .skip(unsent.sent),
+            );
+        }
+        left.sort_by_key(|((index, ..), _)| *index);
+        let entries = left
+            .into_iter()
+            .map(|((_, partition, origin), record)| Entry {
+                record,
+                partition,
+                origin,
+            });
+        entries.collect()
+    }
 }
 
 impl<'a> Sender<'a> {
@@ -64,7 +119,7 @@ impl<'a> Sender<'a> {
             client.partitions(topic, &[partition]).await?;
         }
         // Many runs that write one line each should fill all partitions.
-        let mut round = std::process::id() as usize;
+        let mut turn = std::process::id() as usize;
         let producer = match (&command.transactional_id, command.acks) {
             (Some(id), _) => {
                 let mut producer = KafkaProducer::transactional(&config, id).await?;
@@ -73,7 +128,7 @@ impl<'a> Sender<'a> {
             }
             (None, Acks::All) => {
                 let identity = client.producer().await?;
-                round = usize::try_from(identity.id()).unwrap_or(round);
+                turn = usize::try_from(identity.id()).unwrap_or(turn);
                 KafkaProducer::with_identity(&config, identity)?
             }
             (None, _) => KafkaProducer::new(&config)?,
@@ -95,47 +150,38 @@ impl<'a> Sender<'a> {
             config,
             producer,
             layout,
-            round,
-            batch_bytes: BATCH_BYTES.min(limit),
-            stored: 0,
+            turn,
+            batch_bytes: BATCH_BYTES.min(limit).into(),
+            stored: Cell::new(0),
         })
     }
 
     /// Sends records until the input ends. Everything before a bad line is sent before the error is returned.
     pub(super) async fn send_all(&mut self, mut entries: Entries) -> Result<(), String> {
-        while let Some(first) = entries.recv().await {
+        while let Some(first) = entries.next().await {
             if self.layout.is_old() {
                 self.refresh_layout().await?;
             }
-            let (mut together, mut bytes, mut bad_line) = (Vec::new(), 0, None);
-            // Records that have already arrived share a batch, but nothing waits for more.
+            let (mut round, mut bad_line) = (Round::default(), None);
+            // Records that have already arrived share a round, but nothing waits for more.
             let mut next = Some(first);
             while let Some(entry) = next.take() {
-                if entry
-                    .as_ref()
-                    .is_ok_and(|entry| self.check_partition(entry).is_err())
-                {
-                    // The partition may be new.
+                if entry.as_ref().is_ok_and(|entry| !self.has_partition(entry)) {
+                    // The partition may be new, and so may the topic.
+                    self.send(std::mem::take(&mut round)).await?;
                     self.refresh_layout().await?;
                 }
-                match entry.and_then(|entry| self.check_partition(&entry).map(|()| entry)) {
-                    Ok(entry) => {
-                        bytes += max_size(&entry.record);
-                        together.push(entry);
-                        next = (bytes < BATCH_BYTES)
-                            .then(|| entries.try_recv().ok())
-                            .flatten();
-                    }
+                match entry.and_then(|entry| self.add(&mut round, entry)) {
+                    Ok(true) => next = entries.try_next(),
+                    Ok(false) => {}
                     Err(why) => bad_line = Some(why),
                 }
             }
-            while !together.is_empty() {
-                together = self.send(together).await?;
-            }
+            self.send(round).await?;
             if let Some(why) = bad_line {
                 return Err(why);
             }
-            self.round = self.round.wrapping_add(1);
+            self.turn = self.turn.wrapping_add(1);
         }
         Ok(())
     }
@@ -167,68 +213,81 @@ impl<'a> Sender<'a> {
         self.command.partition.or(in_input)
     }
 
-    fn check_partition(&self, entry: &Entry) -> Result<(), String> {
-        match self.named_partition(entry) {
-            Some(partition) if !self.layout.has(partition) => Err(format!(
-                "{}: topic {} has no partition {partition}; add partitions to it, or use --repartition",
-                entry.origin, self.command.topic
-            )),
-            _ => Ok(()),
-        }
+    fn has_partition(&self, entry: &Entry) -> bool {
+        self.named_partition(entry)
+            .is_none_or(|partition| self.layout.has(partition))
     }
 
-    /// Sends records. Returns those that must be sent again, because the topic was replaced meanwhile.
-    async fn send(&mut self, entries: Vec<Entry>) -> Result<Vec<Entry>, String> {
-        let mut queues: BTreeMap<i32, Queue> = BTreeMap::new();
-        for (index, entry) in entries.iter().enumerate() {
-            let chosen = || self.layout.choose(entry.record.key.as_deref(), self.round);
-            let partition = self.named_partition(entry).unwrap_or_else(chosen);
-            let queue = queues.entry(partition).or_default();
-            queue.records.push(entry.record.clone());
-            queue.indexes.push(index);
-        }
-        let stored_before = self.stored;
-        let mut rejected: Option<(usize, Error)> = None;
-        while let Some((partition, queue)) = queues.pop_first() {
-            // After a rejection, the other partitions still get the records that came before it.
-            let count = queue
-                .indexes
-                .partition_point(|index| rejected.as_ref().is_none_or(|(first, _)| index < first));
-            let sent = self.send_partition(partition, &queue.records[..count]);
-            let Err((at, error)) = sent.await else {
-                continue;
-            };
-            if self.can_split_after(&error) {
-                rejected = Some((queue.indexes[at], error));
-            } else if rejected.is_none()
-                && error
-                    .code()
-                    .is_some_and(|code| MAYBE_REPLACED.contains(&code))
-                && self.refresh_layout().await?
-            {
-                let others = queues.values().flat_map(|queue| &queue.indexes);
-                let unsent = BTreeSet::from_iter(queue.indexes[at..].iter().chain(others));
-                let entries = entries.into_iter().enumerate();
-                return Ok(entries
-                    .filter_map(|(index, entry)| unsent.contains(&index).then_some(entry))
-                    .collect());
-            } else {
+    /// Adds a record to its partition's queue. Returns true if the round takes more.
+    fn add(&mut self, round: &mut Round, entry: Entry) -> Result<bool, String> {
+        let (size, key) = (max_size(&entry.record), entry.record.key.as_deref());
+        let partition = match self.named_partition(&entry) {
+            Some(partition) if !self.layout.has(partition) => {
                 return Err(format!(
-                    "{error}; the batch that starts at {} was not acknowledged",
-                    entries[queue.indexes[at]].origin
+                    "{}: topic {} has no partition {partition}; add partitions to it, or use --repartition",
+                    entry.origin, self.command.topic
                 ));
             }
+            Some(partition) => partition,
+            None if key.is_some() => self.layout.choose(key, self.turn),
+            None => {
+                if round.turn_bytes > 0 && HEADER_LEN + round.turn_bytes + size > BATCH_BYTES {
+                    (self.turn, round.turn_bytes) = (self.turn.wrapping_add(1), 0);
+                }
+                round.turn_bytes += size;
+                self.layout.choose(None, self.turn)
+            }
+        } as usize;
+        if round.queues.len() <= partition {
+            round.queues.resize_with(partition + 1, Queue::default);
         }
-        let Some((index, error)) = rejected else {
-            return Ok(Vec::new());
-        };
-        let origin = &entries[index].origin;
-        Err(match self.stored - stored_before - index as u64 {
-            0 => format!("{origin}: {error}"),
-            later => format!(
-                "{origin}: {error}; {later} later records were already written to other partitions"
-            ),
-        })
+        let queue = &mut round.queues[partition];
+        (queue.sources).push((round.count, entry.partition, entry.origin));
+        round.count += 1;
+        round.memory += entry.memory();
+        queue.records.push(entry.record);
+        // The broker may well reject a record that is larger than a batch. If it is the last, no later one is stored.
+        Ok(round.memory < READ_AHEAD_BYTES && size <= self.batch_bytes.get())
+    }
+
+    /// Sends a round. If the topic was replaced meanwhile, it sends the rest to the new topic.
+    async fn send(&mut self, mut round: Round) -> Result<(), String> {
+        loop {
+            let stored_before = self.stored.get();
+            let queues = round.queues.iter().enumerate();
+            let sending: FuturesUnordered<_> = queues
+                .filter(|(_, queue)| !queue.records.is_empty())
+                .map(|(partition, queue)| self.send_partition(partition, &queue.records))
+                .collect();
+            // In the order of their occurrence: in a transaction, the first failure causes the others.
+            let outcomes: Vec<_> = sending.collect().await;
+            let failed = Vec::from_iter(outcomes.into_iter().filter_map(Result::err));
+            let is_fatal = |unsent: &&Unsent| !self.can_split_after(&unsent.error);
+            let Some(fatal) = failed.iter().find(is_fatal) else {
+                let Some(rejected) = failed.iter().min_by_key(|one| round.source(one).0) else {
+                    return Ok(());
+                };
+                let ((index, origin), error) = (round.source(rejected), &rejected.error);
+                return Err(match self.stored.get() - stored_before - index as u64 {
+                    0 => format!("{origin}: {error}"),
+                    later => format!(
+                        "{origin}: {error}; {later} later records were already written to other partitions"
+                    ),
+                });
+            };
+            let may_be_replaced =
+                (fatal.error.code()).is_some_and(|code| MAYBE_REPLACED.contains(&code));
+            if !may_be_replaced || !self.refresh_layout().await? {
+                return Err(format!(
+                    "{}; the batch that starts at {} was not acknowledged",
+                    fatal.error,
+                    round.source(fatal).1
+                ));
+            }
+            for entry in std::mem::take(&mut round).into_entries(&failed) {
+                self.add(&mut round, entry)?;
+            }
+        }
     }
 
     /// Returns true if smaller batches can find the record that the broker rejects. Any rejection ends a transaction.
@@ -236,27 +295,28 @@ impl<'a> Sender<'a> {
         self.command.transactional_id.is_none() && is_about_records(error)
     }
 
-    /// Sends records in order, and halves a rejected batch until one record is left. An error has the index of the first unsent record.
-    async fn send_partition(
-        &mut self,
-        partition: i32,
-        records: &[Record],
-    ) -> Result<(), (usize, Error)> {
+    /// Sends records in order, and halves a rejected batch until one record is left.
+    async fn send_partition(&self, partition: usize, records: &[Record]) -> Result<(), Unsent> {
+        let (mut producer, topic) = (self.producer.clone(), &self.command.topic);
         let (mut sent, mut max_count) = (0, usize::MAX);
         while sent < records.len() {
-            let count = fitting(&records[sent..], self.batch_bytes).min(max_count);
+            let count = fitting(&records[sent..], self.batch_bytes.get()).min(max_count);
             let batch = &records[sent..sent + count];
-            let topic = &self.command.topic;
-            match self.producer.send_batch(topic, partition, batch).await {
+            match producer.send_batch(topic, partition as i32, batch).await {
                 Ok(_) => {
                     sent += count;
-                    self.stored += count as u64;
+                    self.stored.update(|stored| stored + count as u64);
                 }
                 Err(error) if count == 1 || !self.can_split_after(&error) => {
-                    return Err((sent, error));
+                    return Err(Unsent {
+                        partition,
+                        sent,
+                        error,
+                    });
                 }
                 Err(error) if error.code().is_some_and(|code| TOO_LARGE.contains(&code)) => {
-                    self.batch_bytes = batch.iter().map(max_size).sum::<usize>() / 2;
+                    let half = batch.iter().map(max_size).sum::<usize>() / 2;
+                    self.batch_bytes.update(|limit| limit.min(half));
                 }
                 Err(_) => max_count = count / 2,
             }
@@ -273,12 +333,12 @@ impl<'a> Sender<'a> {
                     Failure::Said(format!("cannot commit the transaction: {error}"))
                 })?;
             }
-            return Ok(self.stored);
+            return Ok(self.stored.get());
         };
         if self.command.transactional_id.is_none() {
             return Err(Failure::Said(format!(
                 "{why}; {} records were stored",
-                self.stored
+                self.stored.get()
             )));
         }
         Err(Failure::Said(
@@ -296,18 +356,6 @@ fn is_about_records(error: &Error) -> bool {
     error
         .code()
         .is_some_and(|code| TOO_LARGE.contains(&code) || INVALID.contains(&code))
-}
-
-/// Returns an upper bound on a record's encoded size.
-fn max_size(record: &Record) -> usize {
-    // The attributes byte, a 10-byte timestamp delta, and five varints of up to 5 bytes.
-    const FIXED: usize = 36;
-    let len = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
-    let headers = record
-        .headers
-        .iter()
-        .map(|header| 10 + header.name.len() + len(header.value.as_deref()));
-    FIXED + len(record.key.as_deref()) + len(record.value.as_deref()) + headers.sum::<usize>()
 }
 
 /// Returns how many of `records` fit in a batch of `limit` bytes, but at least one.

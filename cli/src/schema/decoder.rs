@@ -97,6 +97,10 @@ impl Decoder {
         }
     }
 
+    pub(crate) fn has_schemas(&self) -> bool {
+        self.registry.is_some() || self.key.is_some() || self.value.is_some()
+    }
+
     pub(crate) fn file(&self, part: Part) -> Option<&Arc<Selected>> {
         match part {
             Part::Key => self.key.as_ref(),

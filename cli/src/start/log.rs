@@ -1,6 +1,7 @@
 //! The log on stderr. Whoever logs never waits for whoever reads it: a terminal that stands still, a full pipe or a hanging disk
 //! must not stop a node. Lines that are not taken in time are dropped, and counted.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::mem::take;
 use std::panic::PanicHookInfo;
@@ -10,8 +11,11 @@ use std::thread;
 use std::time::Duration;
 
 use clap::ValueEnum;
-use tracing_subscriber::EnvFilter;
+use highwater_core::wire::Str;
 use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, reload};
 
 use crate::out::escape_json;
 
@@ -55,17 +59,52 @@ struct Lines {
     dropped: u64,
 }
 
+/// Applies before `--log`. What the Raft library says of each of its messages is of use only on request.
+const QUIET_LIBRARIES: &str = "openraft=error,object_store=error";
+
+/// The logger that stands for a directive without a module.
+const ROOT: &str = "root";
+
+/// Returns the directives for a valid `--log`, by logger. A filter for spans is no logger.
+pub(super) fn loggers(asked: &str) -> BTreeMap<Str, Option<Str>> {
+    let mut loggers =
+        BTreeMap::from([(ROOT.into(), Some("OFF".into())), (MODULES[0].into(), None)]);
+    for directive in directives(asked).split(',') {
+        let (name, level) = match directive.split_once('=') {
+            _ if directive.is_empty() || directive.contains('[') => continue,
+            Some(pair) => pair,
+            None if directive.parse::<LevelFilter>().is_ok() => (ROOT, directive),
+            None => (directive, "trace"),
+        };
+        loggers.insert(name.into(), Some(level.to_uppercase().into()));
+    }
+    loggers
+}
+
+fn directives(asked: &str) -> String {
+    // Python and syslog call the level `warning`.
+    match asked.eq_ignore_ascii_case("warning") {
+        true => format!("{QUIET_LIBRARIES},warn"),
+        false => format!("{QUIET_LIBRARIES},{asked}"),
+    }
+}
+
+/// Returns the filter of `--log` with the levels that were set at run time. Of two directives for one module, the later counts.
+fn changed_filter(asked: &str, levels: &BTreeMap<Str, Str>) -> EnvFilter {
+    let changes = levels.iter().map(|(name, level)| match name.as_str() {
+        ROOT => format!(",{level}"),
+        module => format!(",{module}={level}"),
+    });
+    EnvFilter::new(directives(asked) + &String::from_iter(changes))
+}
+
 /// What is to be logged: a level, or a filter of the `tracing` crate.
 ///
 /// # Errors
 /// What is wrong with it.
-pub(super) fn filter(asked: &str) -> Result<EnvFilter, String> {
-    // Python and syslog call the level `warning`.
-    let asked = if asked.eq_ignore_ascii_case("warning") {
-        "warn"
-    } else {
-        asked
-    };
+fn filter(asked: &str) -> Result<EnvFilter, String> {
+    let directives = directives(asked);
+    let asked = &directives[QUIET_LIBRARIES.len()..];
     // A word that is no level is a module to `tracing`, which then logs nothing but that: of a slip of the pen, nothing at all.
     let is_known = |word: &str| {
         let module = MODULES.iter().any(|module| word.starts_with(module));
@@ -78,9 +117,7 @@ pub(super) fn filter(asked: &str) -> Result<EnvFilter, String> {
                 .to_owned(),
         );
     }
-    // What the Raft library says of each of its messages is of use to those who ask for it.
-    EnvFilter::try_new(format!("openraft=error,object_store=error,{asked}"))
-        .map_err(|error| error.to_string())
+    EnvFilter::try_new(directives.as_str()).map_err(|error| error.to_string())
 }
 
 impl Lines {
@@ -92,24 +129,30 @@ impl Lines {
 
 impl Log {
     /// Sends what is logged to stderr from now on, and the last words of a panic.
-    pub(super) fn start(filter: EnvFilter, format: LogFormat) -> Self {
+    ///
+    /// # Errors
+    /// As [`filter`].
+    pub(super) fn start(asked: String, format: LogFormat) -> Result<Self, String> {
+        let (filter, handle) = reload::Layer::new(filter(&asked)?);
         let log = Self::to(io::stderr());
-        let writer = log.clone();
-        let subscriber = tracing_subscriber::fmt()
-            .with_env_filter(filter)
-            .with_writer(move || writer.clone())
-            .with_ansi(false);
+        let (subscriber, writer) = (tracing_subscriber::registry().with(filter), log.clone());
+        let lines = tracing_subscriber::fmt::layer().with_ansi(false);
         match format {
-            LogFormat::Human => subscriber.init(),
+            LogFormat::Human => subscriber
+                .with(lines.with_writer(move || writer.clone()))
+                .init(),
             LogFormat::Json => {
-                let writer = log.clone();
-                let subscriber = subscriber.with_writer(move || EscapedJson(writer.clone()));
-                subscriber.json().flatten_event(true).init();
+                let lines = lines.with_writer(move || EscapedJson(writer.clone()));
+                subscriber.with(lines.json().flatten_event(true)).init();
             }
         }
+        highwater::APPLY_LOG_LEVELS.get_or_init(|| {
+            // This fails only without the subscriber, which lasts as long as the process.
+            Box::new(move |levels| _ = handle.reload(changed_filter(&asked, levels)))
+        });
         let last = log.clone();
         std::panic::set_hook(Box::new(move |panic| last.panicked(panic)));
-        log
+        Ok(log)
     }
 
     fn to(mut out: impl Write + Send + 'static) -> Self {

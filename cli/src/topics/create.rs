@@ -23,7 +23,7 @@ pub(super) struct Create {
     /// The broker IDs of each partition, preferred leader first. 1:2,2:3 makes two partitions with two replicas each.
     #[arg(long, value_name = "ID:ID,...", value_parser = assignment, conflicts_with_all = ["partitions", "replicas"])]
     replica_assignment: Option<Assignment>,
-    /// A topic config, such as retention.ms=86400000. Can be repeated.
+    /// A topic config, such as retention.ms=1d. Can be repeated.
     #[arg(long, short, value_name = "NAME=VALUE", value_parser = pair)]
     config: Vec<Pair>,
     /// Do not fail if the topic exists. An existing topic is not changed.
@@ -69,6 +69,7 @@ pub(super) async fn create(
         assignment: command.replica_assignment.unwrap_or_default().0,
         configs: command.config,
         if_not_exists,
+        validate_only: false,
     };
     let is_new = create_topic(client, new).await?;
     // Older brokers do not return the partition count and the replication factor.

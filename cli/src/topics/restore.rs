@@ -9,6 +9,7 @@ use highwater::{Properties, read_remote_index};
 use highwater_client::{Client, When, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::metadata::RemoteSegment;
+use highwater_core::metadata::normalize_topic_config;
 use highwater_core::remote::{ObjectName, TopicDirectory, chain};
 use highwater_core::wire::generated::create_topics_request::{
     CreatableTopic, CreatableTopicConfig, RestoredLog,
@@ -113,12 +114,12 @@ pub(super) async fn restore(
         );
     }
     let name = command.new_name.as_ref().unwrap_or(&command.topic);
-    let mut configs = BTreeMap::from_iter(
-        newest
-            .configs
-            .iter()
-            .map(|config| (config.name.to_string(), config.value.to_string())),
-    );
+    let mut configs = BTreeMap::from_iter(newest.configs.iter().map(|config| {
+        (
+            config.name.to_string(),
+            normalize_topic_config(&config.name, &config.value),
+        )
+    }));
     for (key, value) in safe_configs(&last_objects) {
         if command.config.iter().all(|(name, _)| name != key) {
             warn(&format!(
@@ -127,7 +128,7 @@ pub(super) async fn restore(
         }
         configs.insert(key.to_owned(), value.to_owned());
     }
-    configs.extend(command.config.iter().cloned());
+    configs.extend(crate::ops::configs::in_plain_units(&command.config)?);
     if !configs.contains_key("retention.ms") {
         warn(
             "the topic has no retention.ms, so this cluster's default applies: to keep all records, restore it with --config retention.ms=-1 --config retention.bytes=-1",

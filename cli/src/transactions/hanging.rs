@@ -154,7 +154,8 @@ async fn abort_hanging(
     // If the producer committed later, its transaction would be aborted here and committed in the other partitions.
     if let Some(id) = owner(client, topic, partition, &producer).await? {
         return Err(Failure::Said(format!(
-            "the transaction is not hanging, because its coordinator still tracks it; abort it with `highwater transactions abort {id}`"
+            "the transaction is not hanging, because its coordinator still tracks it; abort it with `highwater transactions abort {}`",
+            highwater_client::shell::last_argument(&id)
         )));
     }
     let request = WriteTxnMarkersRequest {

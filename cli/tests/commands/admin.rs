@@ -107,8 +107,31 @@ fn list_configs_are_extended_and_reduced() {
     assert_eq!(policy(), "delete,compact");
     node.ok("configs subtract topic t cleanup.policy=delete");
     assert_eq!(policy(), "compact");
-    node.fails("configs set broker-logger 1 root=DEBUG", "", "--log FILTER");
-    node.fails("configs show broker-logger 1", "", "--log FILTER");
+
+    node.ok("configs set topic t retention.ms=3d retention.bytes=10GiB");
+    let values = column(&node.json("configs show topic t"), "value");
+    assert_eq!(values, json!(["compact", "10737418240", "259200000"]));
+    node.fails("configs set topic t retention.ms=3x", "", "INVALID_CONFIG");
+    let hint = "did you mean 'retention.ms'?";
+    node.fails("configs set topic t retension.ms=1", "", hint);
+    node.fails("topics create u -c retension.ms=1", "", hint);
+}
+
+#[test]
+fn the_log_level_changes_without_a_restart() {
+    let node = Node::start("log-level");
+    let log = || fs::read_to_string(node.directory.join("stderr")).unwrap();
+    node.fails("configs set broker-logger 1 root=LOUD", "", "DEBUG");
+    node.fails("configs set broker-logger 1 x=INFO", "", "does not exist");
+    assert!(!log().contains(" DEBUG "));
+    node.ok("configs set broker-logger 1 root=debug");
+    assert!(node.ok("configs show broker-logger 1").contains("DEBUG"));
+    node.ok("topics list");
+    node.ok("configs unset broker-logger 1 root");
+    assert!(!node.ok("configs show broker-logger 1").contains("DEBUG"));
+    let path = node.directory.join("stderr");
+    node.stop();
+    assert!(fs::read_to_string(path).unwrap().contains(" DEBUG "));
 }
 
 #[test]

@@ -219,6 +219,10 @@ fn a_queue_is_inspected_and_purged_while_a_worker_holds_a_job() {
 fn a_failed_creation_does_not_make_another_topic_a_queue() {
     let node = Node::start("queue-creation");
     node.fails("queues create jobs --replicas 3", "", "replica");
+    assert_eq!(node.json("topics list"), json!([]));
+    assert_eq!(node.json("configs show group jobs"), json!([]));
+    // What a creation leaves if it is interrupted after its first step.
+    node.ok("configs set group jobs errors.deadletterqueue.topic.name=dlq.jobs share.queue.job.timeout.ms=1h");
     node.pipe("produce jobs", numbers(1));
     node.fails("queues purge jobs", "", "no queue");
     node.fails("queues create jobs", "", "without retention.ms=-1");
@@ -236,7 +240,7 @@ fn an_option_of_a_queue_is_applied_or_refused() {
         node.fails(
             &format!("queues create jobs --job-timeout {timeout}"),
             "",
-            "--job-timeout",
+            "the job timeout",
         );
     }
     node.ok("queues create jobs --job-timeout 15s --backoff 1h");

@@ -91,6 +91,32 @@ fn the_lines_before_a_bad_one_are_stored() {
 }
 
 #[test]
+fn keyed_lines_keep_their_order_over_many_rounds_and_partitions() {
+    let node = Node::start("rounds");
+    node.ok("topics create t -p 20");
+    let padding = "x".repeat(2000);
+    let line = |number| format!("{}:{number} {padding}\n", number % 50);
+    node.pipe("produce t -k :", String::from_iter((0..10_000).map(line)));
+    let printed = node.ok("consume t -k :");
+    let mut lines = Vec::from_iter(printed.split_inclusive('\n'));
+    lines.sort_by_key(|line| line.split(':').next().unwrap().parse::<u32>().unwrap());
+    let by_key = (0..50).flat_map(|key| (key..10_000).step_by(50));
+    assert!(lines.into_iter().eq(by_key.map(line)));
+}
+
+#[test]
+fn an_ambiguous_option_gets_a_message() {
+    let node = Node::start("ambiguous");
+    node.pipe(r"produce t -D \001", "a\x01b");
+    assert_eq!(node.ok("consume t"), "a\nb\n");
+    let refused = node.run(r"produce t -D \u0001", "c");
+    assert!(refused.stderr.contains("unknown escape"));
+    node.fails("consume t --from 1h --until 2h", "", "swap them");
+    let empty = node.run("consume t --from end --until 1", "");
+    assert!(empty.stderr.contains("the range is empty"));
+}
+
+#[test]
 fn batches_are_split_to_fit_the_topic() {
     let node = Node::start("split");
     for acks in ["all", "0"] {

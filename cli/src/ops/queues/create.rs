@@ -31,7 +31,7 @@ pub(crate) struct Create {
     job_timeout: Duration,
     /// How often a job is delivered before it becomes a dead letter.
     #[arg(long, value_name = "N", default_value_t = 5)]
-    max_deliveries: u8,
+    max_deliveries: u32,
     /// The wait before a failed job's next delivery. It doubles with each delivery, up to 15 minutes. A longer wait stays as given.
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = time::duration)]
     backoff: Duration,
@@ -87,18 +87,24 @@ pub(crate) async fn create(client: &mut Client, command: &Create) -> Result<bool
         check_names(client, name, dead_letters).await?;
     }
     check_job_timeout(client, command).await?;
+    let new_topic = |topic: &str, partitions, configs: &[_], validate_only| topics::NewTopic {
+        name: topic.to_owned(),
+        partitions: Some(partitions),
+        replicas: command.replicas,
+        assignment: Vec::new(),
+        configs: pairs(configs),
+        if_not_exists: true,
+        validate_only,
+    };
+    // An option that the controller rejects must leave nothing behind.
+    for (topic, partitions, configs) in wanted.iter().rev() {
+        topics::create_topic(client, new_topic(topic, *partitions, configs, true)).await?;
+    }
     configs::set_for_group(client, name, command.group_configs(dead_letters)).await?;
-    for (topic, partitions, configs) in wanted {
-        let options = topics::NewTopic {
-            name: topic.to_owned(),
-            partitions: Some(partitions),
-            replicas: command.replicas,
-            assignment: Vec::new(),
-            configs: pairs(&configs),
-            if_not_exists: true,
-        };
-        if !topics::create_topic(client, options).await? {
-            check_configs(client, topic, &configs).await?;
+    for (topic, partitions, configs) in &wanted {
+        let partitions = *partitions;
+        if !topics::create_topic(client, new_topic(topic, partitions, configs, false)).await? {
+            check_configs(client, topic, configs).await?;
             check_layout(client, topic, partitions, command.replicas).await?;
         }
     }
@@ -184,7 +190,7 @@ async fn check_job_timeout(client: &mut Client, command: &Create) -> Result<(), 
     let (name, ms) = (command.queue.as_str(), command.job_timeout.as_millis());
     if ms == 0 {
         return Err(Failure::Said(
-            "--job-timeout cannot be 0; the longest is 7d".to_owned(),
+            "the job timeout cannot be 0; the longest is 7d".to_owned(),
         ));
     }
     let usual = configs::group_value(client, name, LOCK_DURATION).await?;
@@ -202,7 +208,7 @@ async fn check_job_timeout(client: &mut Client, command: &Create) -> Result<(), 
     .await
     {
         Err(Failure::Said(why)) => Err(Failure::Said(format!(
-            "--job-timeout must be from the shortest lock duration to 7d, and was refused as a lock duration: {why}"
+            "the job timeout must be from the shortest lock duration to 7d, and was refused as a lock duration: {why}"
         ))),
         checked => checked,
     }

@@ -37,7 +37,8 @@ pub(crate) struct Purged {
 }
 
 impl Purge {
-    pub(crate) fn summary(&self, purged: &Purged) -> String {
+    /// `to_force` completes "unless you ...".
+    pub(crate) fn summary(&self, purged: &Purged, to_force: &str) -> String {
         let verb = if self.dry_run {
             "would delete"
         } else {
@@ -59,7 +60,7 @@ impl Purge {
         }
         format!(
             "{verb} {records} records and {waiting_jobs} waiting jobs of queue {queue}; its topic keeps {spared_records} records for the \
-             groups that have not read them ({}), unless you use --force",
+             groups that have not read them ({}), unless you {to_force}",
             purged.spared_for.join(", ")
         )
     }

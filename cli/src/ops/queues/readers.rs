@@ -3,7 +3,7 @@
 use highwater_client::{Client, Error};
 
 use super::PROGRESS_SUFFIX;
-use crate::ops::groups::{self, GROUP_ID_NOT_FOUND};
+use crate::ops::groups;
 use crate::ops::lag::{self, PartitionLag};
 
 pub(super) struct Readers {
@@ -19,18 +19,13 @@ pub(super) async fn find(
     queue: &str,
     topics: &[String],
 ) -> Result<Readers, Error> {
-    let (listing, mut found) = (groups::list(client).await?, Vec::new());
-    for groups::Listed { name, .. } in listing.groups {
-        if name.strip_suffix(PROGRESS_SUFFIX).unwrap_or(&name) == queue {
-            continue;
-        }
-        let mut partitions = match lag::read(client, &name).await {
-            Err(error) if error.code() == Some(GROUP_ID_NOT_FOUND) => continue,
-            group => group?.partitions,
-        };
-        partitions.retain(|one| topics.contains(&one.topic));
-        if !partitions.is_empty() {
-            found.push((name, partitions));
+    let (mut listing, mut found) = (groups::list(client).await?, Vec::new());
+    (listing.groups)
+        .retain(|one| one.name.strip_suffix(PROGRESS_SUFFIX).unwrap_or(&one.name) != queue);
+    for mut group in lag::read_listed(client, &listing.groups).await? {
+        group.partitions.retain(|one| topics.contains(&one.topic));
+        if !group.partitions.is_empty() {
+            found.push((group.name, group.partitions));
         }
     }
     Ok(Readers {

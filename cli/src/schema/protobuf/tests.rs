@@ -126,6 +126,24 @@ fn an_odd_field_does_not_hide_the_others() {
 }
 
 #[test]
+fn nan_in_a_wrapper_is_not_null() {
+    let schema = registered(
+        "import 'google/protobuf/wrappers.proto'; message A { optional google.protobuf.DoubleValue d = 1; }",
+    );
+    for (value, expected) in [
+        (f64::NAN, r#""NaN""#),
+        (f64::NEG_INFINITY, r#""-Infinity""#),
+        (0.5, "0.5"),
+    ] {
+        let bytes = [&[10, 9, 9][..], &value.to_le_bytes()].concat();
+        assert_eq!(
+            json(&schema, &[0], &bytes),
+            format!(r#"{{"d":{expected}}}"#)
+        );
+    }
+}
+
+#[test]
 fn repeated_items_are_merged_as_protobuf_specifies() {
     let schema = registered(
         "message A { optional sint32 n = 1; repeated int32 r = 2; optional A a = 3; oneof o { bool x = 4; bool y = 5; }

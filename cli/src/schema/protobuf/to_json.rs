@@ -165,6 +165,14 @@ impl Writer {
         if message.full_name() == ANY {
             return self.any(message, bytes, depth);
         }
+        // The library would write NaN and infinity as `null`, which means "not set".
+        if is_one_of(message, &["DoubleValue", "FloatValue"])
+            && let Some(field) = message.get_field(1)
+            && let (items, unknown) = self.known_items(message, bytes)?
+            && unknown.is_empty()
+        {
+            return self.field(&field.kind(), false, &items, depth);
+        }
         let is_dynamic = is_one_of(message, &DYNAMIC);
         if is_dynamic || is_one_of(message, &SCALARS) || is_decimal(message) {
             if let Some(json) = special_form(message, bytes) {
