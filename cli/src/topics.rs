@@ -14,7 +14,9 @@ use serde_json::{Value, json};
 
 use crate::cluster::rebalance::{self, Goal};
 use crate::ops::log_dirs;
-use crate::ops::topics::{TIMEOUT_MS, delete_topic, every, name, refuse_to_delete_internal};
+use crate::ops::topics::{
+    TIMEOUT_MS, delete_known, delete_topic, every, name, refuse_to_delete_internal,
+};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
 
@@ -95,9 +97,7 @@ pub(crate) async fn topics(command: Topics) -> Result<(), Failure> {
             for topic in topics.iter().filter(|_| !force) {
                 refuse_to_delete_internal(topic)?;
             }
-            for topic in topics {
-                delete(client, out, &topic, if_exists).await?;
-            }
+            delete(client, out, &topics, if_exists).await?;
         }
         Command::AddPartitions(command) => create::add_partitions(client, out, command).await?,
         Command::SetReplicas {
@@ -160,18 +160,31 @@ fn summary(topic: &Topic) -> Value {
 async fn delete(
     client: &mut Client,
     out: &mut Out,
-    name: &str,
+    names: &[String],
     if_exists: bool,
 ) -> Result<(), Failure> {
-    match delete_topic(client, name).await {
-        Ok(()) => out.say(
-            &format!("deleted {name}"),
-            &json!({"topic": name, "deleted": true}),
-        ),
-        Err(error) if if_exists && error.code() == Some(UNKNOWN_TOPIC_OR_PARTITION) => out.say(
-            &format!("topic {name} does not exist"),
-            &json!({"topic": name, "deleted": false}),
-        ),
-        Err(error) => Err(error.into()),
+    let mut report = |name: &str, is_deleted| {
+        let text = match is_deleted {
+            true => format!("deleted {name}"),
+            false => format!("topic {name} does not exist"),
+        };
+        out.say(&text, &json!({"topic": name, "deleted": is_deleted}))
+    };
+    let deleted = match names {
+        [_] => Default::default(),
+        _ => delete_known(client, names).await?,
+    };
+    for name in names.iter().filter(|name| deleted.contains(*name)) {
+        report(name, true)?;
     }
+    for name in names.iter().filter(|name| !deleted.contains(*name)) {
+        match delete_topic(client, name).await {
+            Ok(()) => report(name, true)?,
+            Err(error) if if_exists && error.code() == Some(UNKNOWN_TOPIC_OR_PARTITION) => {
+                report(name, false)?
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
 }

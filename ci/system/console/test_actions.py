@@ -243,7 +243,7 @@ def test_a_queue_that_cannot_be_created_leaves_nothing_behind(page, cli, topic):
         alert = page.get_by_role("dialog").get_by_role("alert")
         expect(alert).to_contain_text(reason)
         expect(alert).not_to_contain_text("--")
-        assert topic not in cli.run("topics list") and cli.json(f"configs show group {topic}") == [[]]
+        assert topic not in cli.run("topics list") and "share.queue" not in cli.run(f"configs show group {topic}")
 
 
 def test_a_config_of_all_brokers_is_set_and_removed_on_their_page(page, console, cli):

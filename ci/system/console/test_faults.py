@@ -101,7 +101,7 @@ def test_the_buttons_of_a_sandbox_inject_faults(binary, browser):
             page.get_by_role("link", name="Overview").click()
             expect(page.locator("#health")).to_contain_text("Dead brokers: node 1")
             expect(page.locator("#health")).not_to_contain_text("highwater start")
-            page.get_by_role("link", name="Faults").click()
+            page.locator("#health").get_by_role("link", name="Faults").click()
             page.get_by_role("button", name=repair).click()
             expect(row(page, "Nodes", "1").nth(2)).not_to_contain_text(state)
             page.get_by_role("link", name="Overview").click()

@@ -8,7 +8,7 @@ from system.console import shop
 
 
 def read_to_the_end(page, label):
-    status, more = page.get_by_text("Records shown"), page.get_by_role("button", name=label)
+    status, more = page.locator("p", has_text="Records shown"), page.get_by_role("button", name=label)
     while True:
         expect(status).to_be_visible()
         if "offsets are left" not in status.inner_text():

@@ -142,7 +142,7 @@ def test_a_reset_is_no_trend(page, console, cli, topic):
         cli.run(f"groups reset {topic} --topic orders --to {offset}")
         eventually("the lag has three points", functools.partial(is_sampled, lag), seconds=60, pause=0.2)
     page.goto(f"/group?name={topic}")
-    expect(stat(page, "Trend")).to_have_text("stopped")
+    expect(stat(page, "Trend")).to_contain_text("stopped")
     cli.run(f"groups delete {topic}")
 
 

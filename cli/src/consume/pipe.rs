@@ -4,7 +4,7 @@
 //! counts once the reader has emptied the pipe of that record alone, or of a later one. A reader takes the later record only when it
 //! is done with its buffer.
 
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -39,6 +39,12 @@ static DEADLINE: OnceLock<Instant> = OnceLock::new();
 /// Limits all further waiting for the reader. A write is never cut short, because the reader would get a part of a record.
 pub(super) fn stop_waiting_soon() {
     DEADLINE.get_or_init(|| Instant::now() + GRACE);
+}
+
+/// Returns false for a file, and for a device such as `/dev/null`.
+pub(super) fn has_reader(out: &(impl AsFd + IsTerminal)) -> bool {
+    let kind = fstat(out).map(|stat| FileType::from_raw_mode(stat.st_mode));
+    out.is_terminal() || !matches!(kind, Ok(FileType::RegularFile | FileType::CharacterDevice))
 }
 
 /// Standard output, and what is known about its reader.

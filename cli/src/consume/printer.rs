@@ -36,6 +36,8 @@ pub(super) struct Printer {
     ends: Vec<usize>,
     /// Set if a group's records go into a pipe.
     pipe: Option<Pipe>,
+    /// False if a write can neither wait for a reader nor delay a heartbeat.
+    needs_thread: bool,
 }
 
 impl Printer {
@@ -54,6 +56,7 @@ impl Printer {
             .schemas
             .decoder(&command.reach)
             .map_err(Failure::Said)?;
+        let is_member = command.group.is_some() || command.share.is_some();
         Ok(Self {
             is_json: out.is_json(),
             should_warn_of_key: template.has_key()
@@ -78,7 +81,8 @@ impl Printer {
                 .collect(),
             buffer: Vec::new(),
             ends: Vec::new(),
-            pipe: Pipe::stdout().filter(|_| command.group.is_some() || command.share.is_some()),
+            pipe: Pipe::stdout().filter(|_| is_member),
+            needs_thread: is_member || pipe::has_reader(&io::stdout()),
         })
     }
 
@@ -211,7 +215,7 @@ impl Printer {
         Ok(())
     }
 
-    /// Writes the buffer on another thread, because a slow reader would otherwise stop the heartbeats.
+    /// Writes the buffer, usually on another thread, because a slow reader would otherwise stop the heartbeats.
     pub(super) async fn flush(&mut self) -> Flushed {
         if self.ends.is_empty() {
             return Flushed::default();
@@ -245,7 +249,10 @@ impl Printer {
             )
         };
         let flushed;
-        (self.buffer, self.pipe, flushed) = task::compute(write).await;
+        (self.buffer, self.pipe, flushed) = match self.needs_thread {
+            true => task::compute(write).await,
+            false => write(),
+        };
         flushed
     }
 }

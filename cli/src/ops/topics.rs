@@ -2,6 +2,8 @@
 
 pub(crate) mod describe;
 
+use std::collections::BTreeSet;
+
 pub(crate) use highwater_client::admin::topics::{every, is_offline, name, named};
 use highwater_client::{Client, Error, Whom};
 use highwater_core::Offset;
@@ -142,6 +144,36 @@ pub(crate) async fn delete_topic(client: &mut Client, name: &str) -> Result<(), 
         })
     });
     asked.await.map(drop)
+}
+
+/// Deletes the topics before the first unknown one with one request, and returns those that it has deleted. It reports no topic's error.
+pub(crate) async fn delete_known(
+    client: &mut Client,
+    names: &[String],
+) -> Result<BTreeSet<String>, Error> {
+    let topics = every(client).await?;
+    let known = BTreeSet::from_iter(topics.iter().map(name));
+    let names = names
+        .iter()
+        .map(String::as_str)
+        .take_while(|one| known.contains(one));
+    let request = DeleteTopicsRequest {
+        topic_names: names.map(Into::into).collect(),
+        timeout_ms: TIMEOUT_MS,
+        ..DeleteTopicsRequest::default()
+    };
+    let response = client
+        .ask(Whom::Anyone, "cannot delete the topics", &request, |_| {
+            (0, None)
+        })
+        .await?;
+    let deleted = response
+        .responses
+        .into_iter()
+        .filter(|one| one.error_code == 0);
+    Ok(deleted
+        .filter_map(|one| Some(one.name?.to_string()))
+        .collect())
 }
 
 /// Returns the new log start offset.

@@ -69,6 +69,16 @@ fn topics_are_created_described_and_deleted() {
     assert_eq!(node.ok("topics elect a -p 1,1"), "no election was needed\n");
     assert_eq!(node.json("topics delete b --if-exists")["deleted"], true);
     assert_eq!(node.json("topics delete b --if-exists")["deleted"], false);
+
+    for name in ["c", "d", "e"] {
+        node.ok(&format!("topics create {name}"));
+    }
+    let stopped = node.run("topics delete a c typo d", "");
+    assert_eq!(
+        (stopped.code, &*stopped.stdout),
+        (1, "deleted a\ndeleted c\n")
+    );
+    assert_eq!(node.ok("topics delete d e"), "deleted d\ndeleted e\n");
 }
 
 #[test]
