@@ -12,7 +12,7 @@ mod template;
 
 use bytes::Bytes;
 use clap::{Args, ValueEnum};
-use highwater_client::{Isolation, When};
+use highwater_client::{Client, Error, Isolation, When};
 use highwater_io_real::process;
 
 use crate::out::Failure;
@@ -133,6 +133,14 @@ async fn interrupted() {
 }
 
 /// A closed output is no error, and must not hide a failure of the last commit.
+/// Fails if the group's coordinator cannot be reached, because a join would keep trying for minutes.
+async fn reach_coordinator(client: &mut Client, group: &str) -> Result<(), Error> {
+    match client.committed(group).await {
+        Err(error @ Error::Unreachable { .. }) => Err(error),
+        _ => Ok(()),
+    }
+}
+
 fn unless_closed(read: Result<(), Failure>) -> Result<(), Failure> {
     match read {
         Err(Failure::Closed) => Ok(()),

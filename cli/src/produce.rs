@@ -1,6 +1,7 @@
 //! `highwater produce`.
 
 mod input;
+mod json_array;
 mod layout;
 mod lines;
 mod read_ahead;

@@ -72,6 +72,28 @@ impl Client {
         Ok(ids)
     }
 
+    /// Returns the result of `ask` for each broker that is up. It starts again if one fails and has meanwhile been fenced, because the
+    /// others have then taken over its work.
+    ///
+    /// # Errors
+    /// The first error of a broker that is still up.
+    pub async fn on_each_broker<T>(
+        &mut self,
+        ask: impl AsyncFn(&mut Self, i32) -> Result<T, Error>,
+    ) -> Result<Vec<(i32, T)>, Error> {
+        let (mut brokers, mut results) = (self.brokers().await?, Vec::new());
+        while let Some(&broker) = brokers.get(results.len()) {
+            match ask(self, broker).await {
+                Ok(result) => results.push((broker, result)),
+                Err(error) => match self.brokers().await {
+                    Ok(live) if !live.contains(&broker) => (brokers, results) = (live, Vec::new()),
+                    _ => return Err(error),
+                },
+            }
+        }
+        Ok(results)
+    }
+
     /// The partitions of a topic: those that were chosen, or all if none was.
     ///
     /// # Errors

@@ -44,7 +44,8 @@ def describe(call, kind, resource, name=None):
 
 def topics(call):
     def grow(name, count):
-        return outcome(call("CreatePartitions", topics=[{"name": name, "count": count, "assignments": None}], timeout_ms=30_000)["results"][0])
+        return outcome(call("CreatePartitions", topics=[{"name": name, "count": count, "assignments": None}],
+                                 timeout_ms=30_000)["results"][0])
 
     def delete(**topic):
         return outcome(call("DeleteTopics", topics=[{"name": None} | topic], timeout_ms=30_000)["responses"][0])
@@ -69,7 +70,8 @@ def topics(call):
 
 def config_errors(call):
     for name, value in [
-        ("retension.ms", "1"), ("retention.ms", "soon"), ("retention.ms", "-2"), ("retention.ms", None), ("max.message.bytes", "3000000000"),
+        ("retension.ms", "1"), ("retention.ms", "soon"), ("retention.ms", "-2"), ("retention.ms", None),
+        ("max.message.bytes", "3000000000"),
         ("min.insync.replicas", "0"), ("preallocate", "yes"), ("min.cleanable.dirty.ratio", "2"), ("min.cleanable.dirty.ratio", "half"),
         ("compression.type", "zip"), ("cleanup.policy", "keep"), ("cleanup.policy", "delete,"), ("compression.zstd.level", "23"),
     ]:

@@ -46,6 +46,26 @@ def test_the_newest_record_is_first_although_other_partitions_exceed_the_budget(
     expect(page.locator(".record .value").first).to_have_text("newest")
 
 
+def test_newer_records_behind_an_old_one_are_reported(page, cli, topic):
+    cli.run(f"topics create {topic} --partitions 2")
+    shop.produce(cli, topic, [{"value": "v", "partition": partition, "timestamp": shop.minutes_ago(age)}
+                              for partition, age, count in ((1, 60, 100), (0, 0, 20), (0, 1000, 1)) for _ in range(count)])
+    page.goto(f"/topic?name={topic}")
+    expect(page.locator("main")).to_contain_text("artition 0 has timestamps up to")
+
+
+def test_following_reads_the_partitions_in_turn_while_the_traffic_exceeds_the_budget(console, cli, topic):
+    cli.run(f"topics create {topic} --partitions 4")
+    params, seen = {"topic": topic, "budget": "1KiB"}, set()
+    cursor = console.post("records", **params).json["cursor"]
+    for _ in range(4):
+        shop.produce(cli, topic, [{"value": "x" * 2000, "partition": partition} for partition in range(4)])
+        found = console.post("records", **params, cursor=cursor, **{"from": "end"}).json
+        cursor = found["cursor"]
+        seen |= {record["partition"] for record in found["records"]}
+    assert len(seen) == 4
+
+
 def test_back_from_a_record_finds_the_list_as_it_was(page):
     page.goto("/topic?name=orders")
     page.get_by_role("button", name="Show older").click()

@@ -181,13 +181,16 @@ def test_an_unavailable_registry_is_reported_and_no_record_is_skipped(binary, cl
 
 
 def test_the_form_writes_nothing_while_the_registry_fails(binary, browser, cli):
-    with mock_registry(lambda request: (503, None)) as url, serve(binary, cli.bootstrap, "--schema-registry", url) as console:
-        with visit(browser, console) as page:
-            page.goto("/topic?name=avro")
-            page.get_by_role("button", name="Produce", exact=True).click()
-            page.get_by_role("dialog").get_by_label("Value", exact=True).fill('{"id": 1}')
-            page.get_by_role("dialog").get_by_role("button", name="Produce").click()
-            expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("cannot use the schema registry")
+    with (
+        mock_registry(lambda request: (503, None)) as url,
+        serve(binary, cli.bootstrap, "--schema-registry", url) as console,
+        visit(browser, console) as page,
+    ):
+        page.goto("/topic?name=avro")
+        page.get_by_role("button", name="Produce", exact=True).click()
+        page.get_by_role("dialog").get_by_label("Value", exact=True).fill('{"id": 1}')
+        page.get_by_role("dialog").get_by_role("button", name="Produce").click()
+        expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("cannot use the schema registry")
     assert len(cli.json("consume avro")) == 2
 
 

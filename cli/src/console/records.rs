@@ -189,9 +189,7 @@ pub(super) async fn read(
     let mut scan = list_scan(ranges.collect(), budget, &decoding);
     (scan.keeps_newest, scan.needle, scan.filter) =
         (keeps_newest, needle.as_ref(), filter.as_ref());
-    if !keeps_newest {
-        scan.bounds.clone_from(&cursor.bounds);
-    }
+    scan.bounds.clone_from(&cursor.bounds);
     let stopped = scan.run(client, topic).await?;
     // A partition without a leader keeps its place in the cursor.
     let starts = scan.ranges.iter().map(|(one, range)| (*one, range.start));

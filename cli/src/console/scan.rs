@@ -267,6 +267,10 @@ impl<'a, T> Scan<'a, T> {
 
     /// Returns false if the record belongs to a later page, as do all after it in its partition.
     fn visit(&mut self, partition: i32, record: &Record) -> bool {
+        // One timestamp in the future must not rank all later records of its partition first.
+        if self.keeps_newest && !self.tallies.contains_key(&partition) {
+            self.bounds.remove(&partition);
+        }
         let highest = self.bounds.entry(partition).or_insert(i64::MIN);
         *highest = record.timestamp.max(*highest);
         let rank = (*highest, partition, record.offset);

@@ -37,6 +37,7 @@ pub(super) async fn consume(command: &Consume, group: &str) -> Result<(), Failur
     for topic in &command.topics {
         client.partitions(topic, &[]).await?;
     }
+    super::reach_coordinator(&mut client, group).await?;
     warn_of_skipped_records(&mut client, group, &command.topics).await;
     let topics = Vec::from_iter(command.topics.iter().map(String::as_str));
     let mut worker = Worker {

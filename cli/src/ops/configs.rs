@@ -26,6 +26,7 @@ pub(crate) const APPEND: i8 = 2;
 pub(crate) const SUBTRACT: i8 = 3;
 
 pub(crate) const TOPIC_RESOURCE: i8 = 2;
+const LOGGER_RESOURCE: i8 = 8;
 
 const INVALID_REQUEST: i16 = 42;
 
@@ -95,7 +96,9 @@ pub(crate) fn explain<'a>(
     let known = known.iter().filter(|one| one.0 as i8 == resource_type);
     let known = known.map(|one| one.1);
     let unknown = names.find(|name| text.contains(name) && known.clone().all(|one| one != *name));
-    let hint = unknown.map(|name| text::suggest(name, known));
+    let hint = unknown
+        .filter(|_| text.contains("Unknown"))
+        .map(|name| text::suggest(name, known));
     Failure::Said(text + &hint.unwrap_or_default())
 }
 
@@ -221,6 +224,7 @@ async fn describe_resource(
 ) -> Result<Vec<Setting>, Error> {
     let own_source = match (resource_type, whom) {
         (TOPIC_RESOURCE, _) => "topic",
+        (LOGGER_RESOURCE, _) => "logger",
         (_, Whom::Broker(_)) => "broker",
         _ if resource_name.is_empty() => "all-brokers",
         (BROKER_RESOURCE, _) => "broker",
@@ -282,7 +286,7 @@ fn resource(kind: Kind, name: &str) -> Result<(Whom<'static>, i8, Str), Failure>
         Kind::Group => Ok((Whom::Anyone, 32, name.into())),
         Kind::Broker if name == "all" => Ok((Whom::Anyone, 4, Str::default())),
         Kind::BrokerLogger => match name.parse() {
-            Ok(id) => Ok((Whom::Broker(id), 8, name.into())),
+            Ok(id) => Ok((Whom::Broker(id), LOGGER_RESOURCE, name.into())),
             Err(_) => Err(Failure::Said(format!(
                 "invalid broker ID '{name}': write a number"
             ))),

@@ -120,8 +120,8 @@ impl Described {
 /// Lists all groups. Each broker knows those that it coordinates.
 pub(crate) async fn list(client: &mut Client) -> Result<Listing, Error> {
     let mut groups = BTreeMap::new();
-    for broker in client.brokers().await? {
-        for one in on_broker(client, broker).await? {
+    for (broker, listed) in client.on_each_broker(on_broker).await? {
+        for one in listed {
             groups.insert(one.group_id.clone(), Listed::new(&one, broker));
         }
     }

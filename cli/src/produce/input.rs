@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use super::lines::{Lines, MAX_BYTES, check_size};
 use super::read_ahead::{self, Entries, Entry, Origin, Writer};
 use super::schemas::Encoders;
-use super::{Input, InputFormat};
+use super::{Input, InputFormat, json_array};
 use crate::out::{Failure, warn};
 use crate::record_json::{self, Fields};
 use crate::{schema, text, time};
@@ -109,14 +109,40 @@ impl<'a> Parser<'a> {
             return self.emit_plain(None, value.into());
         }
         let mut lines = Lines::new(file, self.input.delimiter.as_deref());
-        while let Some(line) = self.next_line(&mut lines)? {
+        loop {
+            while self.input.format == InputFormat::Json && self.is_array_next(&mut lines)? {
+                self.origin.line += json_array::read(&mut lines, |json| {
+                    self.now = time::now();
+                    self.emit_json(Fields::parse(json)?)
+                })?;
+            }
+            let Some(line) = self.next_line(&mut lines)? else {
+                return Ok(());
+            };
             match self.input.format {
                 InputFormat::Json => self.json(&line, &mut lines)?,
                 _ => self.line(line)?,
             }
             self.origin.line += 1;
         }
-        Ok(())
+    }
+
+    fn is_array_next(&mut self, lines: &mut InputLines) -> Result<bool, String> {
+        loop {
+            if let Some(byte) = lines.peek().map_err(|error| error.to_string())? {
+                return Ok(byte == b'[');
+            } else if !self.wait_for_input(lines)? {
+                return Ok(false);
+            }
+        }
+    }
+
+    /// Returns false at the end of the input.
+    fn wait_for_input(&mut self, lines: &mut InputLines) -> Result<bool, String> {
+        self.writer.flush()?;
+        let has_more = lines.read().map_err(|error| error.to_string())?;
+        self.now = time::now();
+        Ok(has_more)
     }
 
     fn next_line(&mut self, lines: &mut InputLines) -> Result<Option<Bytes>, String> {
@@ -124,11 +150,9 @@ impl<'a> Parser<'a> {
             if let Some(line) = lines.buffered().map_err(|error| error.to_string())? {
                 return Ok(Some(line));
             }
-            self.writer.flush()?;
-            if !lines.read().map_err(|error| error.to_string())? {
+            if !self.wait_for_input(lines)? {
                 return Ok(None);
             }
-            self.now = time::now();
         }
     }
 
@@ -167,7 +191,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Parses the JSON value that starts on `line`: a record, or an array of records. It may continue on later lines, as jq prints it.
+    /// Parses the record that starts on `line`. It may continue on later lines, as jq prints it.
     fn json(&mut self, line: &[u8], lines: &mut InputLines) -> Result<(), String> {
         if line.trim_ascii().is_empty() {
             return Ok(());
@@ -186,17 +210,8 @@ impl<'a> Parser<'a> {
             extra_lines += 1;
         }
         let invalid = |error| format!("invalid JSON: {error} of the value that starts here");
-        let records: Vec<&RawValue> = match text.trim_ascii_start().starts_with(b"[") {
-            true => serde_json::from_slice(&text).map_err(invalid)?,
-            false => vec![serde_json::from_slice(&text).map_err(invalid)?],
-        };
-        for (number, json) in (1..).zip(&records) {
-            let emitted = Fields::parse(json.get()).and_then(|fields| self.emit_json(fields));
-            emitted.map_err(|why| match records.len() {
-                1 => why,
-                _ => format!("array element {number}: {why}"),
-            })?;
-        }
+        let json: &RawValue = serde_json::from_slice(&text).map_err(invalid)?;
+        self.emit_json(Fields::parse(json.get())?)?;
         self.origin.line += extra_lines;
         Ok(())
     }

@@ -18,7 +18,7 @@ pub(super) fn check_size(bytes: usize) -> io::Result<()> {
     if bytes >= MAX_BYTES {
         let limit = MAX_BYTES >> 20;
         return Err(io::Error::other(format!(
-            "a line, a JSON value or a raw record must be under {limit} MiB; check --input and --delimiter, or split a JSON array with jq -c '.[]'"
+            "a line, a JSON value or a raw record must be under {limit} MiB; check --input and --delimiter"
         )));
     }
     Ok(())
@@ -77,6 +77,38 @@ impl<R: Read> Lines<R> {
         Ok(Some(line.freeze()))
     }
 
+    /// Returns the next byte that is not white space, if it has been read. It consumes only a byte order mark.
+    pub(super) fn peek(&mut self) -> io::Result<Option<u8>> {
+        check_size(self.filled)?;
+        if self.is_first && self.is_text && self.buffer[..self.filled].starts_with(UTF8_BOM) {
+            self.consume(UTF8_BOM.len());
+        }
+        let unread = &self.buffer[..self.filled];
+        let is_complete = !UTF8_BOM.starts_with(unread);
+        Ok(unread
+            .trim_ascii_start()
+            .first()
+            .copied()
+            .filter(|_| is_complete))
+    }
+
+    /// Waits for one byte. The next line begins after it.
+    pub(super) fn next_byte(&mut self) -> io::Result<Option<u8>> {
+        while self.filled == 0 {
+            if !self.read()? {
+                return Ok(None);
+            }
+        }
+        let byte = self.buffer[0];
+        self.consume(1);
+        Ok(Some(byte))
+    }
+
+    fn consume(&mut self, count: usize) {
+        self.buffer.advance(count);
+        (self.searched, self.filled) = (0, self.filled - count);
+    }
+
     /// Handles a byte order mark and CR line ends. The first line ends at `end`.
     fn examine_first_line(&mut self, end: usize) -> io::Result<()> {
         let line = &self.buffer[..end];
@@ -95,8 +127,7 @@ impl<R: Read> Lines<R> {
             self.delimiter = Finder::new(b"\r");
         }
         if line.starts_with(UTF8_BOM) {
-            self.buffer.advance(UTF8_BOM.len());
-            self.filled -= UTF8_BOM.len();
+            self.consume(UTF8_BOM.len());
         }
         self.searched = 0;
         Ok(())

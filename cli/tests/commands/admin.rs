@@ -137,7 +137,11 @@ fn the_log_level_changes_without_a_restart() {
     node.ok("configs set broker-logger 1 root=debug");
     assert!(node.ok("configs show broker-logger 1").contains("DEBUG"));
     node.ok("topics list");
-    node.ok("configs unset broker-logger 1 root");
+    assert!(
+        !node
+            .ok("configs unset broker-logger 1 root")
+            .contains("DEBUG")
+    );
     assert!(!node.ok("configs show broker-logger 1").contains("DEBUG"));
     let path = node.directory.join("stderr");
     node.stop();

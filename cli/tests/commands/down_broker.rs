@@ -2,22 +2,38 @@
 
 use std::net::TcpListener;
 
+use nix::sys::signal::Signal;
 use serde_json::json;
 
-use crate::node::{Node, free_address};
+use crate::node::{Node, Running, free_address};
 
-#[test]
-fn its_configs_are_changed_and_shown_through_another_broker() {
-    const RATE: &str = "catchup.replication.throttled.rate";
+/// Returns a controller that is broker 1, and broker 2.
+fn two_nodes(test: &str) -> (Node, Node) {
     let address = free_address();
     let quorum =
         format!("controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@{address}\n");
     let settings = format!(
         "{quorum}process.roles=broker,controller\nlisteners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{address}\n"
     );
-    let node = Node::start_with("down-controller", &settings);
+    let first = Node::start_with(&format!("{test}-controller"), &settings);
     let settings = format!("{quorum}node.id=2\nprocess.roles=broker\n");
-    Node::start_with("down-broker", &settings).stop();
+    (first, Node::start_with(test, &settings))
+}
+
+#[test]
+fn a_listing_goes_on_without_a_broker_that_is_fenced_meanwhile() {
+    let (node, second) = two_nodes("fenced-meanwhile");
+    second.signal(Signal::SIGSTOP);
+    let listings = ["groups", "transactions"]
+        .map(|kind| node.spawn(&format!("{kind} list -o json --timeout 5s")));
+    assert_eq!(listings.each_ref().map(Running::read_line), ["[]", "[]"]);
+}
+
+#[test]
+fn its_configs_are_changed_and_shown_through_another_broker() {
+    const RATE: &str = "catchup.replication.throttled.rate";
+    let (node, second) = two_nodes("down-broker");
+    second.stop();
     node.wait_for("cluster -o json", r#""state":"fenced""#);
 
     node.ok(&format!("configs set broker 2 {RATE}=1000"));
@@ -58,6 +74,8 @@ fn an_error_names_a_missing_login_or_the_advertised_address() {
     let settings =
         format!("listeners=PLAINTEXT://{own}\nadvertised.listeners=PLAINTEXT://{advertised}\n");
     let node = Node::start_with("wrongly-advertised", &settings);
-    let words = format!("produce t -b {own} --timeout 2s");
-    node.fails(&words, "v\n", "advertised.listeners");
+    for words in ["produce t", "consume t --group g", "consume t --share s"] {
+        let words = format!("{words} -b {own} --timeout 1s");
+        node.fails(&words, "v\n", "advertised.listeners");
+    }
 }

@@ -114,10 +114,14 @@ impl Node {
         }
     }
 
+    pub(crate) fn signal(&self, signal: nix::sys::signal::Signal) {
+        let pid = nix::unistd::Pid::from_raw(self.process.child.id() as i32);
+        nix::sys::signal::kill(pid, signal).unwrap();
+    }
+
     /// Shuts the node down cleanly.
     pub(crate) fn stop(mut self) {
-        let pid = nix::unistd::Pid::from_raw(self.process.child.id() as i32);
-        nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGTERM).unwrap();
+        self.signal(nix::sys::signal::Signal::SIGTERM);
         assert!(self.process.child.wait().unwrap().success());
     }
 

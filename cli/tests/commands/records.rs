@@ -105,6 +105,22 @@ fn keyed_lines_keep_their_order_over_many_rounds_and_partitions() {
 }
 
 #[test]
+fn a_json_array_is_stored_before_it_ends() {
+    let node = Node::start("array");
+    node.ok("topics create t");
+    let mut producer = node.spawn("produce t -i json");
+    let element = format!(r#"{{"value": "{}"}},"#, "x".repeat(10_000));
+    producer.write(&format!("\u{feff}[{}", element.repeat(200)));
+    node.wait_for("consume t -n 1", "xxx");
+
+    let input = "[]\n [{\"value\": \"a\"},\r\n{\"value\": \"b\"}] [{\"value\": \"c\"}]\n{\"value\": \"d\"}\nbad";
+    node.fails("produce u -i json", input, "line 5");
+    node.fails("produce u -i json", r#"[{"value": "e"}, 7]"#, "element 2");
+    node.fails("produce u -i json", r#"[{"value": "f"}"#, "invalid JSON");
+    assert_eq!(node.ok("consume u"), "a\nb\nc\nd\ne\nf\n");
+}
+
+#[test]
 fn an_ambiguous_option_gets_a_message() {
     let node = Node::start("ambiguous");
     node.pipe(r"produce t -D \001", "a\x01b");

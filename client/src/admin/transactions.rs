@@ -30,14 +30,15 @@ pub async fn list(
         producer_id_filters: producers.to_vec(),
         ..ListTransactionsRequest::default()
     };
-    let mut found = BTreeMap::new();
-    for broker in client.brokers().await? {
+    let ask = async move |client: &mut Client, broker| {
         let what = format!("cannot list the transactions of broker {broker}");
-        let response = client
-            .ask(Whom::Broker(broker), &what, &request, |response| {
-                (response.error_code, None)
-            })
-            .await?;
+        let asked = client.ask(Whom::Broker(broker), &what, &request, |response| {
+            (response.error_code, None)
+        });
+        asked.await
+    };
+    let mut found = BTreeMap::new();
+    for (broker, response) in client.on_each_broker(ask).await? {
         found.extend(
             response
                 .transaction_states

@@ -33,6 +33,12 @@ pub(super) async fn foreign_addresses(
         match cluster_id_at(client, address, wait).await {
             Ok(id) if id == cluster_id => {}
             Ok(id) => foreign.push(format!("{address} (cluster {id}, not {cluster_id})")),
+            // The diagnosis reports it.
+            Err(_)
+                if brokers
+                    .dead
+                    .iter()
+                    .any(|one| one.address.as_ref() == Some(address)) => {}
             Err(why) => warn(&format!(
                 "the cluster id of the bootstrap address {address} is unknown: {why}"
             )),

@@ -14,9 +14,13 @@ use super::{
     Tally,
 };
 use crate::out::warn;
+use crate::time;
 
 /// A window has at most this many times the offsets of the one before it.
 const GROWTH: Offset = 8;
+
+/// The clocks and queues of producers differ by this much.
+const TOLERATED_DISORDER_MS: i64 = 60_000;
 
 /// The last offsets of a partition's range.
 struct Window {
@@ -40,7 +44,7 @@ impl<T> Scan<'_, T> {
         let unbounded = Vec::from_iter(unbounded.filter(|one| !self.bounds.contains_key(one)));
         // Without these, every partition's last batch would have to be read before any record is known to be the newest.
         let newest = client.max_timestamps(topic, &unbounded).await;
-        self.bounds.extend(newest);
+        self.bounds.extend(&newest);
         // The size of each partition's next window, by its bound. The newest is read next.
         let bound = |partition| self.bounds.get(partition).copied().unwrap_or(i64::MAX);
         let mut open = BTreeMap::from_iter(self.ranges.keys().map(|one| ((bound(one), *one), 1)));
@@ -90,7 +94,27 @@ impl<T> Scan<'_, T> {
             let size = fitting.clamp(1, offsets.saturating_mul(GROWTH));
             open.insert((self.keep(partition, lowest, window), partition), size);
         }
+        self.warn_of_hidden(&newest);
         Ok(stopped)
+    }
+
+    /// A partition is listed in the order of its offsets, so one old record at its end puts all before it on a later page.
+    fn warn_of_hidden(&self, newest: &BTreeMap<i32, i64>) {
+        let top = self
+            .found
+            .keys()
+            .next_back()
+            .filter(|_| !self.is_search() && self.ranges.len() > 1);
+        for (partition, timestamp) in newest {
+            if top.is_some_and(|top| timestamp.saturating_sub(top.0) > TOLERATED_DISORDER_MS)
+                && !self.ranges[partition].is_empty()
+            {
+                warn(&format!(
+                    "partition {partition} has timestamps up to {}, but ends with older ones; choose it under Partition to see its last records",
+                    time::moment(*timestamp)
+                ));
+            }
+        }
     }
 
     /// Returns the size to aim for. It is a part of the budget, because an interrupted window is read in vain.

@@ -31,6 +31,9 @@ impl Reader<'_> {
                 }
             }
         }
+        if let Some(group) = &self.command.group {
+            crate::consume::reach_coordinator(&mut self.client, group).await?;
+        }
         self.start_partitions().await
     }
 
