@@ -136,7 +136,7 @@ fn the_log_level_changes_without_a_restart() {
     assert!(!log().contains(" DEBUG "));
     node.ok("configs set broker-logger 1 root=debug");
     assert!(node.ok("configs show broker-logger 1").contains("DEBUG"));
-    node.ok("topics list");
+    node.pipe("produce t", "opens a log\n");
     assert!(
         !node
             .ok("configs unset broker-logger 1 root")
