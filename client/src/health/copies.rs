@@ -60,10 +60,7 @@ pub(super) async fn find(
                 let is_possible = compared <= MAX_COMPARED
                     && (can_read_objects || copy.committed.iter().all(|it| !it.is_remote));
                 let has_all = match Led::of(copy, seen).filter(|_| is_possible) {
-                    Some(led) => {
-                        led.has_all(client, &copy.committed, is_prefix_of_partition(copy))
-                            .await
-                    }
+                    Some(led) => led.has_committed(client, copy, seen).await,
                     None => None,
                 };
                 is_complete &= has_all.is_some();
@@ -186,6 +183,71 @@ impl<'a> Led<'a> {
         })
     }
 
+    /// As [`Self::has_all`], for the copy's committed records, allowing for a corrupt leader epoch.
+    async fn has_committed(
+        &self,
+        client: &mut Client,
+        copy: &DescribedCopy,
+        seen: &Observed,
+    ) -> Option<bool> {
+        let has_all = self
+            .has_all(client, &copy.committed, is_prefix_of_partition(copy))
+            .await?;
+        // A later epoch is real only if the cluster has gone back in time, and the brokers' bookmarks report that.
+        let went_back = [Kind::WentBack, Kind::LaterMetadata, Kind::RolledBack];
+        let may_be_corrupt = copy.name.ends_with("-damaged")
+            && !(seen.reports.findings().iter()).any(|it| went_back.contains(&it.kind));
+        match &copy.committed[..] {
+            [record] if !has_all && may_be_corrupt && record.leader_epoch > 0 => {
+                self.has_removed_in_earlier_epoch(client, record).await
+            }
+            _ => Some(has_all),
+        }
+    }
+
+    /// Returns true if the leader has written the record's offset in an earlier epoch, and has compacted or deleted it, so that no
+    /// checksum is left to compare.
+    async fn has_removed_in_earlier_epoch(
+        &self,
+        client: &mut Client,
+        record: &ExpectedRecord,
+    ) -> Option<bool> {
+        let earlier = self.leader_epoch.min(record.leader_epoch - 1);
+        if self.end_of_epoch(client, earlier).await?.1 <= record.offset {
+            return Some(false);
+        }
+        let read =
+            client.fetch_partition((self.topic, self.partition), record.offset, 1, READ_TIMEOUT);
+        match read.await {
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) => Some(true),
+            read => {
+                let first = Header::parse(&read.ok()??.batches)?;
+                Some(first.base_offset > record.offset || first.may_be_compacted())
+            }
+        }
+    }
+
+    /// Returns the leader's last epoch up to `leader_epoch`, and the offset at which that ends.
+    async fn end_of_epoch(&self, client: &mut Client, leader_epoch: i32) -> Option<(i32, Offset)> {
+        let request = OffsetForLeaderEpochRequest {
+            topics: vec![OffsetForLeaderTopic {
+                topic: self.topic.into(),
+                partitions: vec![OffsetForLeaderPartition {
+                    partition: self.partition,
+                    leader_epoch,
+                    ..OffsetForLeaderPartition::default()
+                }],
+            }],
+            ..OffsetForLeaderEpochRequest::default()
+        };
+        let response = client
+            .once(Whom::Broker(self.leader), &request)
+            .await
+            .ok()?;
+        let end = response.topics.first()?.partitions.first()?;
+        (end.error_code == 0).then_some((end.leader_epoch, end.end_offset))
+    }
+
     /// Returns `None` after a failure, unless a record is known to be missing.
     async fn has_all(
         &self,
@@ -232,30 +294,13 @@ impl<'a> Led<'a> {
         }
         // Without the record's epoch, only the end of the leader's log can be compared.
         let is_known = record.leader_epoch >= 0;
-        let request = OffsetForLeaderEpochRequest {
-            topics: vec![OffsetForLeaderTopic {
-                topic: self.topic.into(),
-                partitions: vec![OffsetForLeaderPartition {
-                    partition: self.partition,
-                    leader_epoch: if is_known {
-                        record.leader_epoch
-                    } else {
-                        self.leader_epoch
-                    },
-                    ..OffsetForLeaderPartition::default()
-                }],
-            }],
-            ..OffsetForLeaderEpochRequest::default()
+        let asked = if is_known {
+            record.leader_epoch
+        } else {
+            self.leader_epoch
         };
-        let response = client
-            .once(Whom::Broker(self.leader), &request)
-            .await
-            .ok()?;
-        let end = response.topics.first()?.partitions.first()?;
-        let has_offset = (end.error_code == 0).then_some(
-            (!is_known || end.leader_epoch == record.leader_epoch)
-                && end.end_offset > record.offset,
-        )?;
+        let (epoch, end) = self.end_of_epoch(client, asked).await?;
+        let has_offset = (!is_known || epoch == record.leader_epoch) && end > record.offset;
         if record.crc < 0 {
             return Some(has_offset);
         }

@@ -142,6 +142,24 @@ fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
 }
 
 #[test]
+fn a_copy_whose_last_batch_has_a_later_epoch_is_no_loss_after_compaction() {
+    let simulation = simulation()
+        .set("log.cleanup.policy", "compact")
+        .set("log.cleaner.min.cleanable.ratio", "0")
+        .set("log.roll.ms", "10000");
+    simulation.run(async |cluster| {
+        let node = corrupt_leader(&cluster, 3, 2, EPOCH_LOW_BYTE).await;
+        await_repair(&cluster, node).await;
+        while crate::tiering::offsets(&cluster).await[0] <= 2 {
+            cluster.produce("t", "key", "value").await;
+            sleep(10 * SECOND).await;
+        }
+        let record = check_copy_is_harmless(&cluster, node).await;
+        assert_eq!((record.offset, record.leader_epoch), (2, 1));
+    });
+}
+
+#[test]
 fn a_corrupt_copy_whose_last_record_is_compacted_and_uploaded_is_no_loss() {
     use crate::tiering::{EARLIEST_LOCAL, create, offset, offsets, produce};
 
