@@ -3,6 +3,7 @@
 use alloc::string::String;
 
 use crate::ids::{Epoch, Offset};
+use crate::wire::Str;
 
 macro_rules! error_codes {
     ($($name:ident = $code:literal,)+) => {
@@ -165,6 +166,11 @@ impl Reject {
             message.push_str("...");
         }
         Self { code, message }
+    }
+
+    /// Returns `None` for an empty message, so that a client shows its own text for the code.
+    pub(crate) fn into_message(self) -> Option<Str> {
+        (!self.message.is_empty()).then(|| self.message.into())
     }
 }
 

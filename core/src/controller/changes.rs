@@ -40,9 +40,7 @@ impl Changes {
         };
         match planned {
             Ok(()) => (0, None),
-            // A client then shows its own text for the code.
-            Err(reject) if reject.message.is_empty() => (reject.code.code(), None),
-            Err(reject) => (reject.code.code(), Some(Str::from(reject.message))),
+            Err(reject) => (reject.code.code(), reject.into_message()),
         }
     }
 

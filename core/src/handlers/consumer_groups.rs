@@ -167,7 +167,7 @@ pub(crate) fn consumer_group_describe(
         group_id: name.detach(),
         ..describe(name).unwrap_or_else(|reject| DescribedGroup {
             error_code: reject.code.code(),
-            error_message: (!reject.message.is_empty()).then(|| reject.message.into()),
+            error_message: reject.into_message(),
             ..DescribedGroup::default()
         })
     });

@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::fetch::MAX_RESPONSE_BYTES;
-use crate::handlers::share_groups::{check_group, check_member, message_of};
+use crate::handlers::share_groups::{check_group, check_member};
 use crate::ids::Offset;
 use crate::protocol::Asked;
 use crate::replica::ReplicaTable;
@@ -174,7 +174,7 @@ fn submit(
     if let Err(reject) = checked {
         return turn.reply(
             asked.id,
-            share_refused(fields.fetch.is_some(), reject.code, message_of(reject)),
+            share_refused(fields.fetch.is_some(), reject.code, reject.into_message()),
         );
     }
     let (config, image, client) = (turn.config, turn.image, &asked.client);

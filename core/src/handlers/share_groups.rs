@@ -49,10 +49,6 @@ pub(super) fn check_member(member: &str) -> Result<(), Reject> {
     Ok(())
 }
 
-pub(super) fn message_of(reject: Reject) -> Option<Str> {
-    (!reject.message.is_empty()).then(|| reject.message.into())
-}
-
 pub(crate) fn share_group_heartbeat(
     turn: &mut Turn<'_>,
     replicas: &mut ReplicaTable,
@@ -137,7 +133,7 @@ pub(crate) fn share_group_describe(
         group_id: name.detach(),
         ..describe(name).unwrap_or_else(|reject: Reject| DescribedGroup {
             error_code: reject.code.code(),
-            error_message: message_of(reject),
+            error_message: reject.into_message(),
             ..DescribedGroup::default()
         })
     });

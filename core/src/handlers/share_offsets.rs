@@ -8,7 +8,7 @@ use core::time::Duration;
 use crate::coordinator::{Coordinators, Effects, Groups, StoredPartition};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
-use crate::handlers::share_groups::{check_group, message_of};
+use crate::handlers::share_groups::check_group;
 use crate::ids::ReqId;
 use crate::protocol::{Asked, Response, by_topic};
 use crate::replica::ReplicaTable;
@@ -57,7 +57,7 @@ pub(crate) fn describe_share_group_offsets(
         match found {
             Ok(coordinator) => row.topics = describing.topics(turn, &coordinator.state, group),
             Err(reject) => {
-                (row.error_code, row.error_message) = (reject.code.code(), message_of(reject))
+                (row.error_code, row.error_message) = (reject.code.code(), reject.into_message())
             }
         }
         describing.response.groups.push(row);
@@ -241,7 +241,8 @@ pub(crate) fn list_share_records(
     match list() {
         Ok(partitions) => response.partitions = partitions,
         Err(reject) => {
-            (response.error_code, response.error_message) = (reject.code.code(), message_of(reject))
+            (response.error_code, response.error_message) =
+                (reject.code.code(), reject.into_message())
         }
     }
     Response::ListShareRecords(response)
@@ -274,7 +275,7 @@ fn change(
     refused: fn(i16, Option<Str>) -> Response,
     decide: impl FnOnce(&mut Groups, &mut Effects) -> Result<Response, Reject>,
 ) {
-    let refused = |reject: Reject| refused(reject.code.code(), message_of(reject));
+    let refused = |reject: Reject| refused(reject.code.code(), reject.into_message());
     let decided = check_group(group).and_then(|()| {
         let decided = coordinators.decide(turn, replicas, group, |groups, fx| {
             let response = decide(groups, fx).unwrap_or_else(refused);

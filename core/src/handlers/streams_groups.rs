@@ -209,7 +209,7 @@ pub(crate) fn streams_group_describe(
         describe(name).unwrap_or_else(|reject| DescribedGroup {
             group_id: name.detach(),
             error_code: reject.code.code(),
-            error_message: (!reject.message.is_empty()).then(|| reject.message.into()),
+            error_message: reject.into_message(),
             ..DescribedGroup::default()
         })
     });

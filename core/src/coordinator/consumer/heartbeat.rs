@@ -337,7 +337,7 @@ fn check_epoch(current: &Assignment, epoch: i32, owned: Option<&Partitions>) -> 
 pub(crate) fn heartbeat_refused(reject: Reject) -> Response {
     Response::ConsumerGroupHeartbeat(ConsumerGroupHeartbeatResponse {
         error_code: reject.code.code(),
-        error_message: (!reject.message.is_empty()).then(|| reject.message.into()),
+        error_message: reject.into_message(),
         ..ConsumerGroupHeartbeatResponse::default()
     })
 }

@@ -266,7 +266,7 @@ fn session_timer(log: LogId, group: &Str, member: &Str) -> TimerId {
 pub(crate) fn share_heartbeat_refused(reject: Reject) -> Response {
     Response::ShareGroupHeartbeat(ShareGroupHeartbeatResponse {
         error_code: reject.code.code(),
-        error_message: (!reject.message.is_empty()).then(|| reject.message.into()),
+        error_message: reject.into_message(),
         ..ShareGroupHeartbeatResponse::default()
     })
 }

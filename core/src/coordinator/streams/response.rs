@@ -153,7 +153,7 @@ fn status(status_code: i8, detail: String) -> Status {
 pub(crate) fn streams_heartbeat_refused(reject: Reject) -> Response {
     Response::StreamsGroupHeartbeat(StreamsGroupHeartbeatResponse {
         error_code: reject.code.code(),
-        error_message: (!reject.message.is_empty()).then(|| reject.message.into()),
+        error_message: reject.into_message(),
         ..StreamsGroupHeartbeatResponse::default()
     })
 }
