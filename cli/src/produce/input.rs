@@ -124,6 +124,10 @@ impl<'a> Parser<'a> {
                 _ => self.line(line)?,
             }
             self.origin.line += 1;
+            if self.input.format == InputFormat::Json {
+                let used = self.json_lines(lines.unconsumed())?;
+                lines.consume(used);
+            }
         }
     }
 
@@ -191,14 +195,29 @@ impl<'a> Parser<'a> {
         }
     }
 
+    /// Parses lines for as long as each is one whole record, and returns their length. Most lines are, and a parser for each would
+    /// allocate its buffer for escapes again.
+    fn json_lines(&mut self, text: &[u8]) -> Result<usize, String> {
+        let mut records = serde_json::Deserializer::from_slice(text).into_iter();
+        let mut used = 0;
+        while let Some(Ok(fields)) = records.next() {
+            let end = records.byte_offset();
+            let is_one_line = memchr::memchr(b'\n', &text[used..end]).is_none();
+            used = match text[end..] {
+                [b'\n', ..] if is_one_line => end + 1,
+                [b'\r', b'\n', ..] if is_one_line => end + 2,
+                _ => break,
+            };
+            self.emit_json(fields)?;
+            self.origin.line += 1;
+        }
+        Ok(used)
+    }
+
     /// Parses the record that starts on `line`. It may continue on later lines, as jq prints it.
     fn json(&mut self, line: &[u8], lines: &mut InputLines) -> Result<(), String> {
         if line.trim_ascii().is_empty() {
             return Ok(());
-        }
-        // Most lines are one whole record.
-        if let Ok(fields) = serde_json::from_slice(line) {
-            return self.emit_json(fields);
         }
         let (mut text, mut extra_lines, mut nesting) = (line.to_vec(), 0, Nesting::default());
         let mut is_open = nesting.is_open_after(line);

@@ -80,10 +80,10 @@ impl<R: Read> Lines<R> {
     /// Returns the next byte that is not white space, if it has been read. It consumes only a byte order mark.
     pub(super) fn peek(&mut self) -> io::Result<Option<u8>> {
         check_size(self.filled)?;
-        if self.is_first && self.is_text && self.buffer[..self.filled].starts_with(UTF8_BOM) {
+        if self.is_first && self.is_text && self.unconsumed().starts_with(UTF8_BOM) {
             self.consume(UTF8_BOM.len());
         }
-        let unread = &self.buffer[..self.filled];
+        let unread = self.unconsumed();
         let is_complete = !UTF8_BOM.starts_with(unread);
         Ok(unread
             .trim_ascii_start()
@@ -104,7 +104,12 @@ impl<R: Read> Lines<R> {
         Ok(Some(byte))
     }
 
-    fn consume(&mut self, count: usize) {
+    /// Returns the bytes that have been read, from the start of the next line.
+    pub(super) fn unconsumed(&self) -> &[u8] {
+        &self.buffer[..self.filled]
+    }
+
+    pub(super) fn consume(&mut self, count: usize) {
         self.buffer.advance(count);
         (self.searched, self.filled) = (0, self.filled - count);
     }

@@ -91,6 +91,22 @@ fn the_lines_before_a_bad_one_are_stored() {
 }
 
 #[test]
+fn json_lines_are_counted_across_reads_and_layouts() {
+    let node = Node::start("json-lines");
+    let layouts = "{\"value\":\"a\"}\n{\"value\":\"b\"}\r\n\n{\n\"value\":\"c\"} \n".repeat(20_000);
+    for (topic, bad) in [("two", r#"{"value":"d"}{"value":"e"}"#), ("none", "{}")] {
+        node.ok(&format!("topics create {topic} -p 1"));
+        let command = format!("produce {topic} -i json");
+        node.fails(
+            &command,
+            format!("{layouts}{{\"value\":\"a\"}}\n{bad}\n"),
+            "line 100002",
+        );
+        assert!(node.ok(&format!("consume {topic}")) == "a\nb\nc\n".repeat(20_000) + "a\n");
+    }
+}
+
+#[test]
 fn keyed_lines_keep_their_order_over_many_rounds_and_partitions() {
     let node = Node::start("rounds");
     node.ok("topics create t -p 20");
