@@ -132,7 +132,6 @@ async fn interrupted() {
     process::terminated_again().await;
 }
 
-/// A closed output is no error, and must not hide a failure of the last commit.
 /// Fails if the group's coordinator cannot be reached, because a join would keep trying for minutes.
 async fn reach_coordinator(client: &mut Client, group: &str) -> Result<(), Error> {
     match client.committed(group).await {
@@ -141,6 +140,7 @@ async fn reach_coordinator(client: &mut Client, group: &str) -> Result<(), Error
     }
 }
 
+/// A closed output is no error, and must not hide a failure of the last commit.
 fn unless_closed(read: Result<(), Failure>) -> Result<(), Failure> {
     match read {
         Err(Failure::Closed) => Ok(()),

@@ -110,9 +110,9 @@ pub mod metadata {
         SAFE_DEFAULTS_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION, TRANSACTION_VERSION,
     };
     pub use crate::image::{
-        DEFAULT_REPLICAS, Delta, Endpoint, Image, PartitionImage, Reassignment, Registration,
-        RemoteLog, ResourceType, STORE_ID, Topic, addresses, broker_synonym, dynamic_configs,
-        is_valid_topic_config, normalize_topic_config,
+        BROKER_LOGGER, DEFAULT_REPLICAS, Delta, Endpoint, Image, PartitionImage, Reassignment,
+        Registration, RemoteLog, ResourceType, STORE_ID, Topic, addresses, broker_synonym,
+        dynamic_configs, is_valid_topic_config, normalize_topic_config,
     };
     pub use crate::remote::segment::{RemoteSegment, UploadId};
 }

@@ -230,19 +230,16 @@ async fn read_groups(client: &mut Client, broker: i32) -> Result<Vec<(GroupRow, 
             .iter()
             .map(|group| Listed::new(group, broker)),
     );
-    let names = |is_share: bool| {
-        let chosen = listed.iter().filter(|group| group.is_share() == is_share);
-        Vec::from_iter(chosen.map(|group| group.name.as_str()))
-    };
-    let committing = Vec::from_iter(listed.iter().filter(|group| !group.is_share()));
-    let running = groups::describe_running(client, broker, &committing).await?;
-    let mut committed = client.committed_on_broker(broker, &names(false)).await?;
-    let shares = share::offsets_on_broker(client, broker, &names(true)).await?;
+    let mut reports = lag::Reports::read(client, broker, &Vec::from_iter(&listed)).await?;
     let rows = listed.into_iter().map(|group| {
         let (offsets, described, share) = (
-            committed.remove(&group.name),
-            running.get(&group.name),
-            shares.get(&group.name),
+            reports.commits.remove(&group.name),
+            // The assignment of a share group has no committed offsets.
+            reports
+                .running
+                .get(&group.name)
+                .filter(|_| !group.is_share()),
+            reports.shares.get(&group.name),
         );
         let mut row = group_row(group, share);
         row.is_rebalancing = described.is_some_and(Described::is_rebalancing);

@@ -5,7 +5,7 @@ pub(crate) mod effects;
 use clap::ValueEnum;
 use highwater_client::admin::brokers::{BROKER_RESOURCE, api_versions_request};
 use highwater_client::{Client, Error, Whom};
-use highwater_core::metadata::dynamic_configs;
+use highwater_core::metadata::{BROKER_LOGGER, dynamic_configs};
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use highwater_core::wire::generated::incremental_alter_configs_request::{
@@ -26,7 +26,6 @@ pub(crate) const APPEND: i8 = 2;
 pub(crate) const SUBTRACT: i8 = 3;
 
 pub(crate) const TOPIC_RESOURCE: i8 = 2;
-const LOGGER_RESOURCE: i8 = 8;
 
 const INVALID_REQUEST: i16 = 42;
 
@@ -224,7 +223,7 @@ async fn describe_resource(
 ) -> Result<Vec<Setting>, Error> {
     let own_source = match (resource_type, whom) {
         (TOPIC_RESOURCE, _) => "topic",
-        (LOGGER_RESOURCE, _) => "logger",
+        (BROKER_LOGGER, _) => "logger",
         (_, Whom::Broker(_)) => "broker",
         _ if resource_name.is_empty() => "all-brokers",
         (BROKER_RESOURCE, _) => "broker",
@@ -286,7 +285,7 @@ fn resource(kind: Kind, name: &str) -> Result<(Whom<'static>, i8, Str), Failure>
         Kind::Group => Ok((Whom::Anyone, 32, name.into())),
         Kind::Broker if name == "all" => Ok((Whom::Anyone, 4, Str::default())),
         Kind::BrokerLogger => match name.parse() {
-            Ok(id) => Ok((Whom::Broker(id), LOGGER_RESOURCE, name.into())),
+            Ok(id) => Ok((Whom::Broker(id), BROKER_LOGGER, name.into())),
             Err(_) => Err(Failure::Said(format!(
                 "invalid broker ID '{name}': write a number"
             ))),

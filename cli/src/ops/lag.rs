@@ -12,7 +12,7 @@ use super::groups::Described;
 use super::share;
 use crate::out::warn;
 use fetch::{Group, Logs, Progress};
-pub(crate) use fetch::{log_offsets, read, read_listed};
+pub(crate) use fetch::{Reports, log_offsets, read, read_listed};
 
 pub(crate) struct GroupLag {
     pub(crate) name: String,

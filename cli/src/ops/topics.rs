@@ -151,12 +151,10 @@ pub(crate) async fn delete_known(
     client: &mut Client,
     names: &[String],
 ) -> Result<BTreeSet<String>, Error> {
-    let topics = every(client).await?;
-    let known = BTreeSet::from_iter(topics.iter().map(name));
-    let names = names
-        .iter()
-        .map(String::as_str)
-        .take_while(|one| known.contains(one));
+    let names = Vec::from_iter(names.iter().map(String::as_str));
+    let topics = named(client, &names).await?;
+    let known = BTreeSet::from_iter(topics.iter().filter(|one| one.error_code == 0).map(name));
+    let names = names.into_iter().take_while(|one| known.contains(one));
     let request = DeleteTopicsRequest {
         topic_names: names.map(Into::into).collect(),
         timeout_ms: TIMEOUT_MS,

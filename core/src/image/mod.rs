@@ -19,13 +19,13 @@ mod state;
 mod store;
 
 pub(crate) use configs::DEAD_LETTER_TOPIC;
-pub(crate) use configs::{
-    BROKER_LOGGER, ConfigSource, Described, LONGEST, Value as ConfigValue, check_config,
-    check_together, has_nul, is_mirror_config, list_default, refusal,
-};
 pub use configs::{
-    ResourceType, addresses, broker_synonym, dynamic_configs, is_valid_topic_config,
+    BROKER_LOGGER, ResourceType, addresses, broker_synonym, dynamic_configs, is_valid_topic_config,
     normalize_topic_config,
+};
+pub(crate) use configs::{
+    ConfigSource, Described, LONGEST, Value as ConfigValue, check_config, check_together, has_nul,
+    is_mirror_config, list_default, refusal,
 };
 pub(crate) use history::{Place, Point};
 pub(crate) use internal_topics::usable_brokers;

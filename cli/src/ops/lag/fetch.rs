@@ -22,6 +22,32 @@ pub(super) enum Progress {
     Share(share::Offsets),
 }
 
+/// What one coordinator reports of many groups, by name. Each map lacks the groups for which it reports an error.
+pub(crate) struct Reports {
+    /// The groups that have members.
+    pub(crate) running: BTreeMap<String, Described>,
+    pub(crate) commits: BTreeMap<String, Committed>,
+    pub(crate) shares: BTreeMap<String, share::Offsets>,
+}
+
+impl Reports {
+    pub(crate) async fn read(
+        client: &mut Client,
+        broker: i32,
+        listed: &[&Listed],
+    ) -> Result<Self, Error> {
+        let names = |is_share: bool| {
+            let chosen = listed.iter().filter(|group| group.is_share() == is_share);
+            Vec::from_iter(chosen.map(|group| group.name.as_str()))
+        };
+        Ok(Self {
+            running: groups::describe_running(client, broker, listed).await?,
+            commits: client.committed_on_broker(broker, &names(false)).await?,
+            shares: share::offsets_on_broker(client, broker, &names(true)).await?,
+        })
+    }
+}
+
 /// The partitions of the groups' topics.
 pub(super) struct Logs {
     /// The number of partitions, by topic. A deleted topic has none.
@@ -87,13 +113,11 @@ async fn read_on_broker(
     broker: i32,
     listed: &[&Listed],
 ) -> Result<Vec<Group>, Error> {
-    let names = |is_share: bool| {
-        let chosen = listed.iter().filter(|group| group.is_share() == is_share);
-        Vec::from_iter(chosen.map(|group| group.name.as_str()))
-    };
-    let mut running = groups::describe_running(client, broker, listed).await?;
-    let mut commits = client.committed_on_broker(broker, &names(false)).await?;
-    let mut shares = share::offsets_on_broker(client, broker, &names(true)).await?;
+    let Reports {
+        mut running,
+        mut commits,
+        mut shares,
+    } = Reports::read(client, broker, listed).await?;
     let groups = listed.iter().filter_map(|one| {
         let described = (one.describe_if_stopped()).or_else(|| running.remove(&one.name))?;
         let progress = match one.is_share() {

@@ -47,7 +47,7 @@ pub enum ResourceType {
 }
 
 /// The resource type of a broker's log levels. They are not in the metadata, so it is no [`ResourceType`].
-pub(crate) const BROKER_LOGGER: i8 = 8;
+pub const BROKER_LOGGER: i8 = 8;
 
 impl ResourceType {
     /// The type with this number, if it has configs here.
