@@ -219,6 +219,10 @@ impl<'a> Parser<'a> {
         if line.trim_ascii().is_empty() {
             return Ok(());
         }
+        // A record that is longer than a read arrives here, and must not be copied.
+        if let Ok(fields) = serde_json::from_slice(line) {
+            return self.emit_json(fields);
+        }
         let (mut text, mut extra_lines, mut nesting) = (line.to_vec(), 0, Nesting::default());
         let mut is_open = nesting.is_open_after(line);
         while is_open && let Some(line) = self.next_line(lines)? {
