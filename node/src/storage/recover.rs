@@ -138,6 +138,7 @@ fn take_later_segments(
     entries: &[disk::Entry],
 ) -> Vec<SegmentFile> {
     let end = recovered.segments.end();
+    probe!(SegmentBehindGap if files.iter().any(|file| file.len > 0 && file.id.base > end));
     if (files.iter()).all(|file| file.id.base <= end || rolling::is_marked(entries, file.id.base)) {
         return Vec::new();
     }
@@ -151,7 +152,6 @@ fn take_later_segments(
 
 async fn quarantine_segments(folder: &Path, files: &[SegmentFile], end: Offset) -> io::Result<()> {
     for file in files {
-        probe!(SegmentBehindGap);
         let kept = folder.join(format!("gap.{}.{}", Uuid(entropy::bytes16()), file.id));
         disk::rename(&folder.join(file.id.to_string()), &kept).await?;
         tracing::warn!(
