@@ -360,8 +360,14 @@ pub(super) fn succeeding(effort: Effort) -> Report {
         replacements: 1,
         ..Bounds::default()
     };
-    let begins = Begins::Succeeding(BrokerId(1));
-    after(begins, "replicas-succeeding", bounds, effort)
+    let model = Replicas {
+        bounds,
+        begins: Begins::Succeeding(BrokerId(1)),
+        min_in_sync: &[1],
+        // A dead end has so few states here that a sample can miss all of them.
+        rests: 1,
+    };
+    explore("replicas-succeeding", model, effort)
 }
 
 /// Whatever survives a power cut, it is enough to go on with.

@@ -108,10 +108,11 @@ impl Client {
         })
     }
 
-    /// Whoever leads gives out the partitions in turn.
+    /// The leader assigns the partitions in turn. Each generation starts at another member, so that a stale assignment shows.
     fn sync(&self, generation: i32, members: &[Str]) -> Body {
         let share = |(at, member): (usize, &Str)| {
-            let own = (0..PARTITIONS).filter(|number| usize::from(*number) % members.len() == at);
+            let turn = |number: u8| (usize::from(number) + generation as usize) % members.len();
+            let own = (0..PARTITIONS).filter(|&number| turn(number) == at);
             SyncGroupRequestAssignment {
                 member_id: member.clone(),
                 assignment: own.collect::<Vec<u8>>().into(),
