@@ -61,6 +61,7 @@ pub(crate) async fn settle(
         addresses: addresses.clone(),
         machines: core.iter().map(|node| node.id()).collect(),
     };
+    let world = world.clone();
     let settling = machine.spawn(async move {
         let mut deadline = clock::mono() + SETTLED;
         let (mut least, mut most, mut may_restart) = (u64::MAX, 0, true);
@@ -87,6 +88,9 @@ pub(crate) async fn settle(
             }
             if clock::mono() > deadline {
                 return Err(format!("{what}; {behind} bytes behind"));
+            }
+            if clock::mono() + SETTLED / 2 > deadline {
+                world.on_stalled_copy();
             }
             clock::sleep(Duration::from_millis(100)).await;
         }

@@ -84,6 +84,8 @@ struct State {
     offline_at: String,
     /// True once faults are over.
     eased: bool,
+    /// A follower has not gained on its leader for a long time.
+    has_copy_stalled: bool,
     violation: Option<Violation>,
     acked: u64,
     read: u64,
@@ -220,6 +222,14 @@ impl World {
     /// Faults are over.
     pub(crate) fn eases(&self) {
         self.state().eased = true;
+    }
+
+    pub(crate) fn on_stalled_copy(&self) {
+        self.state().has_copy_stalled = true;
+    }
+
+    pub(crate) fn has_copy_stalled(&self) -> bool {
+        self.state().has_copy_stalled
     }
 
     pub(crate) fn allow_large_commits(&self) {

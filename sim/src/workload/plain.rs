@@ -30,6 +30,10 @@ const NAMES: u64 = 1_000_000;
 /// What a producer sends at most: the disks of those that it does not wait for must keep up.
 const BYTES_PER_MS: u64 = 500;
 
+/// Once a follower's copy has stalled, a producer sends at most `replica.fetch.max.bytes` in this time. Nothing else slows it down, and
+/// a follower that fetches one batch at a time cannot gain on it. With the default fetch size this is no limit.
+const FETCH_MS: u64 = 50;
+
 /// The producer.
 #[derive(Debug)]
 pub(crate) struct Plain {
@@ -42,6 +46,7 @@ pub(crate) struct Plain {
     record_bytes: u64,
     batch_records: u64,
     pause_ms: Range<u64>,
+    replica_fetch_bytes: u64,
     /// The leaders' changes that the client had heard of when it took its name.
     changes: u64,
     /// Bytes sent since the last pause.
@@ -59,6 +64,7 @@ impl Plain {
             record_bytes: plan.record_bytes,
             batch_records: plan.batch_records,
             pause_ms: plan.pause_ms.clone(),
+            replica_fetch_bytes: plan.replica_fetch_bytes.into(),
             changes: 0,
             sent_bytes: 0,
         }
@@ -77,8 +83,12 @@ impl Plain {
                 clock::sleep(draw::ms(1..200)).await;
             }
             let pause = draw::ms(self.pause_ms.clone());
-            let sent = Duration::from_millis(std::mem::take(&mut self.sent_bytes) / BYTES_PER_MS);
-            clock::sleep(pause.max(sent)).await;
+            let bytes = std::mem::take(&mut self.sent_bytes);
+            let mut sent_ms = bytes / BYTES_PER_MS;
+            if self.client.world.has_copy_stalled() {
+                sent_ms = sent_ms.max(bytes * FETCH_MS / self.replica_fetch_bytes);
+            }
+            clock::sleep(pause.max(Duration::from_millis(sent_ms))).await;
         }
     }
 
