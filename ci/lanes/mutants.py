@@ -44,7 +44,7 @@ TIMED_OUT = 124
 WORKLOAD = re.compile(r" of workload (\S+)$")
 # Or it names the features that a full seed must draw. Most seeds lack one of them, and are skipped.
 FEATURES = re.compile(r" with features (\S+)$")
-SHORT_SEEDS, FEATURE_SEEDS = range(1001, 1101), range(1, 3001)
+SHORT_SEEDS, FEATURE_SEEDS = range(1001, 1801), range(1, 3001)
 SEED = re.compile(r" in (\d+) seeds$")
 # The scripted scenarios in the second tier. Its other tests are too slow to try with every mutant.
 OPTIMISED_SCENARIOS = ("membership::", "twins::")
