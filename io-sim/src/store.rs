@@ -84,6 +84,8 @@ pub(crate) struct Bucket {
     /// When each key was last uploaded.
     uploaded_at: BTreeMap<String, Duration>,
     contended: BTreeSet<String>,
+    /// The keys that each node has tried to delete.
+    deletions: BTreeSet<(NodeId, String)>,
     /// The nodes that get a store of their own when they next open one.
     private: BTreeSet<NodeId>,
     expiring_suffix: Option<&'static str>,
@@ -172,6 +174,11 @@ pub fn written_by(node: NodeId) -> Vec<String> {
         let own = bucket.uploads.iter().filter(|(_, (by, _))| *by == node);
         own.map(|(key, _)| key.clone()).collect()
     })
+}
+
+/// Returns true if this node has sent a request to delete this key.
+pub fn has_tried_to_delete(node: NodeId, key: &str) -> bool {
+    with_bucket(|bucket| bucket.deletions.contains(&(node, key.to_owned())))
 }
 
 /// Returns a key that nodes have uploaded with two different contents.
@@ -316,6 +323,8 @@ impl Store {
     /// # Errors
     /// If the store fails.
     pub async fn delete(&self, keys: &[String]) -> io::Result<()> {
+        let node = madsim::plugin::node();
+        with_bucket(|bucket| (bucket.deletions).extend(keys.iter().map(|key| (node, key.clone()))));
         request(
             keys.iter()
                 .map(|key| (self.prefix.clone() + key, None))

@@ -16,6 +16,7 @@ use highwater_io_sim::clock;
 use highwater_raft::Newcomer;
 use madsim::task::NodeId;
 
+use crate::inside::uploads;
 use crate::library::cluster::ON_RESTART;
 use crate::plan::{Feature, Features};
 
@@ -420,6 +421,9 @@ impl Observed {
                 if self.latest_leader(folder) == Some(node) =>
             {
                 self.awaiting_load.insert(folder.clone());
+            }
+            NodeEvent::Core(Notice::SegmentUploaded { folder, end, .. }) => {
+                uploads::on_committed(node, folder, *end);
             }
             NodeEvent::Core(Notice::LogTruncated { from, to, .. }) => {
                 self.truncations.0 += 1;

@@ -3,6 +3,7 @@
 pub(crate) mod deletions;
 pub(crate) mod electable;
 pub(crate) mod membership;
+pub(crate) mod uploads;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -31,6 +32,7 @@ pub(crate) fn witness(node: &Node) {
     deletions::observe(node);
     electable::observe(node);
     membership::observe(node);
+    uploads::observe(node);
     SEEN.with_borrow_mut(|seen| {
         if let Some(seen) = seen.get_mut(&madsim::plugin::node()) {
             seen.get_or_insert_with(|| node.clone());

@@ -87,6 +87,7 @@ fn verdict(world: &World, books: &[Book]) -> Option<Violation> {
         .or_else(events::one_leader)
         .or_else(inside::electable::violation)
         .or_else(inside::deletions::violation)
+        .or_else(inside::uploads::violation)
         .or_else(|| books.iter().find_map(Book::verdict))
         .or_else(|| world.violation())
         .or_else(events::nothing_lost)
