@@ -68,7 +68,8 @@ fn run(bug: Bug) -> std::result::Result<(), Box<Report>> {
         .topic("payments", 3)
         .topic("ledger", 3)
         .random_faults(Fault::ALL, Duration::from_secs(20))
-        .shrink_runs(10);
+        // These bugs are known, so shrinking would only cost time.
+        .shrink_runs(0);
     simulation.try_run(async move |cluster| {
         let (database, cards) = (Store::new("db", Tables::default()), Remote::new("cards"));
         for name in ["payments-1", "payments-2"] {

@@ -1,4 +1,6 @@
 //! Whole clusters under crashes, partitions and disk faults, on a fixed set of seeds.
+//!
+//! Mutants that take minutes to catch are left to the lane `mutants`.
 
 use crate::command::{check_caught, check_passes, pass, simulate};
 
@@ -106,12 +108,6 @@ fn the_canary_mutant_is_caught() {
 }
 
 #[test]
-fn replicas_of_a_keyed_topic_that_disagree_fail_the_seed() {
-    check_caught("table", "CopyFromTwoLeaders", "table-differs");
-    check_caught("table", "TailAtLogStartBelieved", "hanging-transaction");
-}
-
-#[test]
 fn a_timeout_that_slow_machines_exceed_fails_the_seed() {
     for mutant in [
         "LateRaftResponseIgnored",
@@ -174,15 +170,8 @@ fn an_application_moves_to_mirrors_and_back() {
 }
 
 #[test]
-fn a_bug_that_needs_another_request_shape_or_config_fails_the_seed() {
+fn a_bug_that_needs_another_request_shape_fails_the_seed() {
     check_caught("table", "LaterTopicsNotAwaited", "acked-durable");
-    check_caught("tiered", "TombstoneRetentionExpiresRecords", "log-start");
-}
-
-/// The final checks allow for this delay.
-#[test]
-fn a_transaction_that_stalls_during_the_faults_fails_the_seed() {
-    check_caught("exactly-once", "MarkersRetriedLate", "progress");
 }
 
 #[test]
