@@ -11,12 +11,11 @@ use highwater_core::coordinator::OFFSETS_TOPIC;
 use highwater_core::invariant::history::Violation;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, Epoch, Fault, Notice};
+use highwater_core::{BrokerId, Epoch, Fault, Notice, Offset};
 use highwater_io_sim::clock;
 use highwater_raft::Newcomer;
 use madsim::task::NodeId;
 
-use crate::inside::uploads;
 use crate::library::cluster::ON_RESTART;
 use crate::plan::{Feature, Features};
 
@@ -39,6 +38,8 @@ struct Observed {
     awaiting_load: BTreeSet<String>,
     /// When each node last handled a request while one of its group coordinators was loading.
     loading: BTreeMap<NodeId, Duration>,
+    /// The committed uploads that have yet to be checked, by leader.
+    uploads: BTreeMap<NodeId, Vec<(String, Offset)>>,
     /// Describes two nodes that acted as leader in one epoch.
     two_leaders: Option<String>,
     /// Describes an event that reports lost data.
@@ -204,6 +205,11 @@ pub(crate) fn observe() {
 /// Returns the number of log truncations, and of the records that they removed.
 pub(crate) fn truncations() -> (u64, u64) {
     OBSERVED.with_borrow(|observed| observed.truncations)
+}
+
+/// Returns the partition name and the end offset of each upload of a node that was committed since the last call.
+pub(crate) fn take_uploads(node: NodeId) -> Vec<(String, Offset)> {
+    OBSERVED.with_borrow_mut(|observed| observed.uploads.remove(&node).unwrap_or_default())
 }
 
 /// Checks that at most one node acted as the leader of a partition in each epoch.
@@ -423,7 +429,8 @@ impl Observed {
                 self.awaiting_load.insert(folder.clone());
             }
             NodeEvent::Core(Notice::SegmentUploaded { folder, end, .. }) => {
-                uploads::on_committed(node, folder, *end);
+                let uploads = self.uploads.entry(node).or_default();
+                uploads.push((folder.clone(), *end));
             }
             NodeEvent::Core(Notice::LogTruncated { from, to, .. }) => {
                 self.truncations.0 += 1;

@@ -7,16 +7,11 @@ use std::cell::RefCell;
 use highwater_core::invariant::history::Violation;
 use highwater_core::{Node, Offset};
 use highwater_io_sim::store;
-use madsim::task::NodeId;
+
+use crate::events;
 
 thread_local! {
-    /// The committed uploads that have yet to be checked: the leader, the partition's name and the object's end offset.
-    static COMMITTED: RefCell<Vec<(NodeId, String, Offset)>> = RefCell::default();
     static VIOLATION: RefCell<Option<Violation>> = const { RefCell::new(None) };
-}
-
-pub(crate) fn on_committed(leader: NodeId, partition: &str, end: Offset) {
-    COMMITTED.with_borrow_mut(|all| all.push((leader, partition.to_owned(), end)));
 }
 
 pub(crate) fn violation() -> Option<Violation> {
@@ -25,18 +20,16 @@ pub(crate) fn violation() -> Option<Violation> {
 
 pub(super) fn observe(node: &Node) {
     let me = madsim::plugin::node();
-    COMMITTED.with_borrow_mut(|all| {
-        for (_, partition, end) in all.extract_if(.., |(leader, ..)| *leader == me) {
-            let key = key_of(node, &partition, end);
-            if let Some(key) = key.filter(|key| store::has_tried_to_delete(me, key)) {
-                let violation = Violation {
-                    property: "upload-deleted",
-                    what: format!("{me} deleted {key} before its upload was committed"),
-                };
-                VIOLATION.with_borrow_mut(|first| _ = first.get_or_insert(violation));
-            }
+    for (partition, end) in events::take_uploads(me) {
+        let key = key_of(node, &partition, end);
+        if let Some(key) = key.filter(|key| store::has_tried_to_delete(me, key)) {
+            let violation = Violation {
+                property: "upload-deleted",
+                what: format!("{me} deleted {key} before its upload was committed"),
+            };
+            VIOLATION.with_borrow_mut(|first| _ = first.get_or_insert(violation));
         }
-    });
+    }
 }
 
 fn key_of(node: &Node, partition: &str, end: Offset) -> Option<String> {
