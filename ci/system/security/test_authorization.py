@@ -127,6 +127,9 @@ class Run:
                     response = connection.call(row.api, version, **self.resolve(row.body))
                 except ConnectionError:
                     return "connection closed"
+            # Kafka leaves a partition out of a share fetch's response until it has loaded the group's state.
+            if until_complete and response.get("responses") == []:
+                return None
             return not error_codes(response) & retriable and summary(response, {id: name for name, id in self.topic_ids.items()})
 
         return eventually(f"{row.label} as {user} has no retriable error", attempt)

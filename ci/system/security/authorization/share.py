@@ -16,7 +16,7 @@ def share_groups() -> Iterator[Row]:
     yield Row("ShareGroupHeartbeat mixed", join | {"subscribed_topic_names": MIXED}, refused=f"{read}, {on_mixed('Describe')}")
     member = {"group_id": "share-group", "member_id": "member"}
     fetch = {"max_bytes": 1000, "max_records": 1, "batch_size": 1, "topics": [{"topic_id": "topic", "partitions": [{}]}]}
-    yield Row("ShareFetch", member | fetch, needs=f"{read}, Read Topic:topic")
+    yield Row("ShareFetch", member | fetch, needs=f"{read}, Read Topic:topic", is_repeated=True)
     yield Row("ShareAcknowledge", member | {"member_id": "without-a-session", "share_session_epoch": 1}, needs=read)
     idle, offsets = {"group_id": "idle-share-group"}, topics(["topic"], "topic_name", partitions=[{}])
     yield Row("AlterShareGroupOffsets", idle | {"topics": offsets}, refused="Read Topic:topic")
