@@ -70,6 +70,10 @@ pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
                 member.leave().await;
                 drop(running);
                 let _running = shared.gate.read().await;
+                // Its locks have mostly expired by now, but the first fetch of a new member also makes the leader write.
+                if draw::percent(80) {
+                    clock::sleep(draw::ms(0..3_000)).await;
+                }
                 return member.close_sessions().await;
             }
             member.close_sessions().await;
